@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <bit>
-#include <utility>
-
 namespace tern::sim {
 namespace {
 
@@ -15,28 +12,31 @@ std::string about_call(CommandId id, std::string_view what) {
 }  // namespace
 
 auto CallOutcomeChecker::advance(State& state, std::int32_t member, std::int64_t position,
-                                 CommandId id, Ending ending) -> Finding {
+                                 CommandId id, bool is_wrong) -> Finding {
     for (const State other : steps_.at(state).next) {
-        if (other == 0 || (steps_[other].id == id && steps_[other].position == position)) continue;
+        const Step& step = steps_[other];
+        if (step.id == id && step.position == position) {
+            if (step.is_wrong != is_wrong) continue;
+            state = other;
+            return std::nullopt;
+        }
+        if (failing_.contains(position < step.position ? id : step.id)) continue;
         return about_call(
             id, fmt::format(
                     "reaches member {} at {}, but the same state got command {} of client {} at {}",
-                    member, position, steps_[other].id.number, steps_[other].id.client,
-                    steps_[other].position));
+                    member, position, step.id.number, step.id.client, step.position));
     }
-    if (steps_[state].next.at(std::to_underlying(ending)) == 0) {
-        const State added = steps_.size();
-        if (ending == Ending::applied) latest_[id] = added;
-        steps_[state].next.at(std::to_underlying(ending)) = added;
-        steps_.push_back({.parent = state,
-                          .last_failure = ending == Ending::applied ? last_failure(state) : added,
-                          .id = id,
-                          .position = position,
-                          .ending = ending});
-    }
-    state = steps_[state].next.at(std::to_underlying(ending));
-    steps_[state].members |= 1U << member;
+    const State added = steps_.size();
+    latest_[id] = added;
+    steps_[state].next.push_back(added);
+    steps_.push_back({.parent = state, .id = id, .position = position, .is_wrong = is_wrong});
+    state = added;
     return std::nullopt;
+}
+
+bool CallOutcomeChecker::contains(State state, std::int64_t position) const {
+    while (steps_.at(state).position > position) state = steps_[state].parent;
+    return steps_[state].position == position && !steps_[state].is_wrong;
 }
 
 auto CallOutcomeChecker::told_applied(CommandId id, std::optional<State> reply) -> Finding {
@@ -46,15 +46,6 @@ auto CallOutcomeChecker::told_applied(CommandId id, std::optional<State> reply) 
         return about_call(id, "got a wrong reply");
     applied_[id] = reply;
     return std::nullopt;
-}
-
-bool CallOutcomeChecker::is_outvoted(State state, const std::set<State>& path) const {
-    if (are_replies_confirmed_ || path.contains(state)) return false;
-    while (!path.contains(steps_[state].parent)) state = steps_[state].parent;
-    const State failure =
-        steps_[steps_[state].parent].next[std::to_underlying(Ending::program_failed)];
-    return steps_[state].ending == Ending::applied && failure != 0 && path.contains(failure) &&
-           std::popcount(steps_[failure].members) > 1;
 }
 
 auto CallOutcomeChecker::finish(State state) const -> Finding {
@@ -69,23 +60,17 @@ auto CallOutcomeChecker::finish(State state) const -> Finding {
         if (each == 0) continue;
         const Step& step = steps_[each];
         if (auto finding = order.applied(0, step.position, step.id)) return finding;
-        if (step.ending == Ending::machine_failed)
-            return about_call(step.id,
-                              "counts as failed, although only one machine has failed on it");
+        if (step.is_wrong) return about_call(step.id, "has the outcome of one faulty machine");
         if (not_applied_.contains(step.id))
             return about_call(step.id, "was applied, but its caller was told otherwise");
         outcomes[step.id] = each;
     }
-    const auto has_ended = [&](CommandId id, Ending ending) {
-        return outcomes.contains(id) && steps_[outcomes.at(id)].ending == ending;
-    };
     for (const CommandId id : failed_) {
-        if (!has_ended(id, Ending::program_failed))
+        if (outcomes.contains(id))
             return about_call(id, "has not failed, but its caller was told so");
     }
     for (const auto& [id, reply] : applied_) {
-        const bool is_true = has_ended(id, Ending::applied) && (!reply || reply == outcomes.at(id));
-        if (!is_true && !is_outvoted(reply.value_or(latest_.at(id)), path))
+        if (!outcomes.contains(id) || reply.value_or(outcomes.at(id)) != outcomes.at(id))
             return about_call(id, "was acknowledged with an outcome that the members do not have");
     }
     return std::nullopt;

@@ -1,9 +1,9 @@
 // Each outcome that a caller was told is that of every member and of every later replay.
 //
-// The states of all services form a tree. A state has one child for each way in which a service has
-// ended the next command, so the tree forks where a member departs from the others. Services with
-// the same state must get the same next command. In the end all must have the same state, and the
-// path to it must hold exactly what the callers were told.
+// The states of all services form a tree, which forks where a member departs from the others.
+// Services with the same state must get the same next command, unless one has undone a command. In
+// the end all must have the same state, and the path to it must hold exactly what the callers were
+// told.
 //
 // Findings are one line each. No thread safety.
 #pragma once
@@ -20,19 +20,16 @@ class CallOutcomeChecker {
     /// A service keeps it in its snapshots, and replies with it. It is 0 before the first command.
     using State = std::size_t;
     using Finding = std::optional<std::string>;
-    enum class Ending : std::uint8_t { applied, program_failed, machine_failed };
-
-    /// Unless replies are confirmed, a quorum's exception can undo a call that only the leader has
-    /// applied (docs/limits.md).
-    explicit CallOutcomeChecker(bool are_replies_confirmed)
-        : are_replies_confirmed_(are_replies_confirmed) {}
 
     void sent(CommandId id) { sent_.push_back(id); }
-    /// Advances the state of a member's service, which has got this command at this log position.
+    /// Advances the state of a member's service, which has applied this command at this log
+    /// position. With `is_wrong`, it has computed something else than the others.
     [[nodiscard]] Finding advance(State& state, std::int32_t member, std::int64_t position,
-                                  CommandId id, Ending ending);
-    /// It is equal for two states if the same commands have failed on the way to them.
-    [[nodiscard]] State last_failure(State state) const { return steps_.at(state).last_failure; }
+                                  CommandId id, bool is_wrong = false);
+    /// The command has failed on some member, which therefore leaves it out.
+    void failed_somewhere(CommandId id) { failing_.insert(id); }
+    /// Whether the command at this position has been applied correctly on the way to the state.
+    [[nodiscard]] bool contains(State state, std::int64_t position) const;
 
     /// `reply` is empty if it was lost.
     [[nodiscard]] Finding told_applied(CommandId id, std::optional<State> reply);
@@ -45,22 +42,17 @@ class CallOutcomeChecker {
   private:
     struct Step {
         State parent = 0;
-        State last_failure = 0;
         CommandId id{};
         std::int64_t position = 0;
-        Ending ending = Ending::applied;
-        std::uint32_t members = 0;    // a bit for each member that has had this state
-        std::array<State, 3> next{};  // by Ending
+        bool is_wrong = false;
+        std::vector<State> next{};
     };
 
-    /// Whether a quorum has failed on the command with which this state has left the final path.
-    [[nodiscard]] bool is_outvoted(State state, const std::set<State>& path) const;
-
-    bool are_replies_confirmed_;
     std::vector<Step> steps_{Step{}};
     std::vector<CommandId> sent_;
     std::map<CommandId, State> latest_;  // the latest step that has applied each command
     std::map<CommandId, std::optional<State>> applied_;
+    std::set<CommandId> failing_;
     std::set<CommandId> failed_;
     std::set<CommandId> not_applied_;
 };

@@ -41,10 +41,11 @@ class JournalService final : public cluster::StateMachine {
         ++journal_.messages;
         StateMachine::on_session_message(session, timestamp, message, header);
     }
+    [[nodiscard]] bool throws_before_changes() const override { return true; }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         const std::string_view command = as_text(message);
-        journal_.lines.push_back(fmt::format("{} {}", cluster().log_position(), command));
         if (command == "throw") throw Error("the command has failed");
+        journal_.lines.push_back(fmt::format("{} {}", cluster().log_position(), command));
         if (command == "notice") answer(sender, "notice");
         if (command == "slow" && slow_ == &journal_)
             run_.world().scheduler().delay(5 * kNanosPerSecond);
@@ -222,7 +223,7 @@ TEST(ABatch, KeepsTheOrderOfRepliesAndPlainMessages) {
         JournalCluster cluster(run);
         cluster.expect(
             cluster.call({"a", "b", "notice", "c", "long", "d", "throw", "e", "f"}),
-            {"1", "2", "notice", "3", "4", std::string(3000, 'x'), "6", "failed", "8", "9"});
+            {"1", "2", "notice", "3", "4", std::string(3000, 'x'), "6", "failed", "7", "8"});
         cluster.await_agreement();
     });
 }

@@ -61,12 +61,16 @@ struct CallHistory {
 
     Run& run;
     bool may_give_up;
-    CallOutcomeChecker checker{MemberTroubles::confirms_replies(run)};
+    CallOutcomeChecker checker{};
+    /// In these seeds, a command fails only after it has changed the state, or ends the process.
+    bool needs_restarts = run.seed() % 4 < 2;
+    /// For each member, the position of the last command on which its machine went wrong.
+    std::map<std::int32_t, std::int64_t> strikes{};
     std::map<std::int32_t, State> states{};  ///< of the members' running services
     std::int64_t end_position = 0;
     std::int64_t clients = 0;
     bool are_programs_mixed = false;
-    std::uint32_t bug_ppm = kBugPpm;
+    std::uint32_t bug_ppm = needs_restarts ? kBugInDeploymentPpm : kBugPpm;
     std::set<CommandId> with_bug{};  ///< The first program has a bug that makes these fail.
     std::int64_t unfinished_with_bug = 0;
 };
@@ -89,31 +93,47 @@ class TicketService final : public cluster::StateMachine {
         if (process_.is_alive()) publish_state();
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
-        using enum CallOutcomeChecker::Ending;
         if (message.size() != sizeof(CommandId)) throw Error("a command has the wrong length");
         if (!process_.is_alive()) return;
         const auto id = tern::load<CommandId>(message.data());
-        auto ending = history_.with_bug.contains(id) && !is_corrected_ ? program_failed : applied;
-        // While the programs differ, the bug is already a fault of one or two members.
-        if (ending == applied && !history_.are_programs_mixed && troubles_.strikes(member_))
-            ending = machine_failed;
         const std::int64_t position = cluster().log_position();
-        history_.report(history_.checker.advance(state_, member_, position, id, ending));
         history_.end_position = std::max(history_.end_position, position);
+        if (history_.with_bug.contains(id) && !is_corrected_) fail(id, "the program has a bug");
+        // While the programs differ, the bug is already a fault of one or two members.
+        const bool is_struck = !history_.are_programs_mixed && !history_.with_bug.contains(id) &&
+                               troubles_.strikes(member_);
+        if (is_struck) history_.strikes[member_] = position;
+        if (is_struck && id.number % 2 == 0) {
+            publish_state();
+            fail(id, "the service's database is full");
+        }
+        history_.report(
+            history_.checker.advance(state_, member_, position, id, is_struck || is_spoilt_));
         publish_state();
-        if (ending == program_failed) throw Error("the program has a bug");
-        if (ending == machine_failed) throw Error("the service's database is full");
         answer(sender, std::to_string(state_));
     }
+    [[nodiscard]] bool throws_before_changes() const override { return !history_.needs_restarts; }
     void save(cluster::SnapshotWriter& snapshot) override {
         snapshot.write(std::to_string(state_));
     }
     void load(ConstBytes record) override { state_ = std::stoull(std::string(as_text(record))); }
 
   private:
+    [[noreturn]] void fail(CommandId id, const char* cause) {
+        history_.checker.failed_somewhere(id);
+        if (!history_.needs_restarts || !is_undoable()) throw Error(cause);
+        if (id.number % 3 == 0 && history_.with_bug.contains(id))
+            throw AgentTermination::curable("the member must restart: its service has crashed");
+        is_spoilt_ = true;
+        throw Error(cause);
+    }
+
     void publish_state() {
         history_.states[member_] = state_;
-        troubles_.set_failures(member_, history_.checker.last_failure(state_));
+        const auto strike = history_.strikes.find(member_);
+        if (strike != history_.strikes.end() && history_.checker.contains(state_, strike->second))
+            history_.strikes.erase(strike);
+        troubles_.set_astray(member_, is_spoilt_ || history_.strikes.contains(member_));
     }
 
     std::int32_t member_;
@@ -121,6 +141,7 @@ class TicketService final : public cluster::StateMachine {
     CallHistory& history_;
     MemberTroubles& troubles_;
     bool is_corrected_;
+    bool is_spoilt_ = false;
     CallHistory::State state_ = 0;
 };
 

@@ -21,6 +21,11 @@ TEST(CallsRegressions, AnExceptionWithoutAVerdictOutvotesNoSnapshot) {
     kLongCallsRuns.expect_good(830'019);
 }
 
+/// A leader that had confirmed a failure restarted, and the next one chose its own outcomes.
+TEST(CallsRegressions, ARestartedMemberStillHasTheLatestConfirmation) {
+    TestRuns{"calls", 18 * kNanosPerSecond}.expect_good(9'300'030);
+}
+
 #ifdef TERN_PLANTED_FAULTS
 class PlantedInCalls : public ::testing::TestWithParam<Fault> {};
 
@@ -34,7 +39,8 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(Fault::repeated_call_applied, Fault::replies_not_in_snapshot,
                       Fault::calls_not_resent, Fault::client_id_shared, Fault::program_limits_used,
                       Fault::wall_clock_expires_keys, Fault::other_outcomes_ignored,
-                      Fault::failure_reported_alone, Fault::leader_outcomes_trusted),
+                      Fault::reply_not_confirmed, Fault::marks_not_compared,
+                      Fault::failed_command_kept, Fault::leader_outcomes_trusted),
     [](const auto& each) { return std::string(to_string(each.param)); });
 #endif
 

@@ -66,6 +66,7 @@ class OrderService final : public cluster::StateMachine {
         is_astray_ = as_text(record).ends_with("astray");
     }
     [[nodiscard]] bool canonical_snapshots() const override { return true; }
+    [[nodiscard]] bool throws_before_changes() const override { return true; }
 
   private:
     Observer observer_;
@@ -150,7 +151,7 @@ MembersSpec EventsScenario::make_spec() {
             },
             [=, this] { return process->is_alive() && troubles_.strikes(id); },
             [=, this](bool is_astray) {
-                if (process->is_alive()) troubles_.set_failures(id, is_astray ? 1 : 0);
+                if (process->is_alive()) troubles_.set_astray(id, is_astray);
             }};
         return std::make_shared<OrderService>(observer, run_.prng().between({1, 2}) * 16'384);
     };

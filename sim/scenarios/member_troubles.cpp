@@ -21,11 +21,6 @@ bool MemberTroubles::may_end_members(const Run& run) {
 }
 
 MemberTroubles::MemberTroubles(Run& run, MembersStage& stage) : run_(run), stage_(stage) {
-    if (confirms_replies(run)) {
-        run.note_option("confirmed replies");
-        for (auto& member : stage.members())
-            member.node->set("tern.cluster.confirm.replies", "true");
-    }
     if (run.faults().on.has(FaultKind::bit_rot)) {
         for (auto& member : stage.members()) member.node->set("tern.cluster.scrub.interval", "3s");
         accidents_.emplace(run, stage);
@@ -58,10 +53,12 @@ void MemberTroubles::step() {
 }
 
 bool MemberTroubles::are_all_sound() const {
-    const auto is_as_first = [&](const auto& each) {
-        return each.second == failures_.begin()->second;
+    const auto agrees = [&](auto& member) {
+        return stage_.counter(member, cluster::kOutcomesTypeId) ==
+               std::to_underlying(cluster::OutcomeCondition::agreed);
     };
-    return std::ranges::all_of(failures_, is_as_first) && stage_.are_all_active();
+    return std::ranges::none_of(is_astray_, [](const auto& each) { return each.second; }) &&
+           stage_.are_all_active() && std::ranges::all_of(stage_.members(), agrees);
 }
 
 /// The faults of a majority cannot be told from what the service means to do.

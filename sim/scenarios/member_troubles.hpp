@@ -1,5 +1,5 @@
 // What life adds to the members of a cluster that serves calls: clocks that differ by up to a year,
-// bit rot, and exceptions that only one member's machine causes.
+// bit rot, and errors that only one member's machine causes.
 //
 // Thread safety: none.
 #pragma once
@@ -18,9 +18,6 @@ class MemberTroubles {
     /// Whether the run's faults may end a member.
     [[nodiscard]] static bool may_end_members(const Run& run);
 
-    /// Whether the members run with tern.cluster.confirm.replies.
-    [[nodiscard]] static bool confirms_replies(const Run& run) { return run.seed() % 5 == 0; }
-
     MemberTroubles(Run& run, MembersStage& stage);
 
     /// Call it about every millisecond.
@@ -32,16 +29,13 @@ class MemberTroubles {
     [[nodiscard]] bool has_accidents(std::int32_t member_id) const noexcept {
         return accidents_ && accidents_->victim_id() == member_id;
     }
-    /// Whether every member is in office, and the same commands have failed on all of them.
+    /// Whether every member is in office, and none has a state that went wrong.
     [[nodiscard]] bool are_all_sound() const;
 
-    /// A service asks this before each command. If it returns true, the service must throw.
+    /// A service asks this before each command. If it returns true, the service must go wrong.
     [[nodiscard]] bool strikes(std::int32_t member_id);
-    /// A service reports this at its start and after each exception, and keeps it in its snapshots.
-    /// `failures` identifies the commands that have failed in its state.
-    void set_failures(std::int32_t member_id, std::size_t failures) {
-        failures_[member_id] = failures;
-    }
+    /// A service reports whether its state differs from the others'.
+    void set_astray(std::int32_t member_id, bool is_astray) { is_astray_[member_id] = is_astray; }
 
   private:
     void set_clock(MembersStage::Member& member);
@@ -49,7 +43,7 @@ class MemberTroubles {
     Run& run_;
     MembersStage& stage_;
     std::optional<MemberAccidents> accidents_;
-    std::map<std::int32_t, std::size_t> failures_;
+    std::map<std::int32_t, bool> is_astray_;
     std::int32_t victim_id_ = -1;
     std::int64_t next_ns_ = 0;
 };

@@ -213,13 +213,18 @@ void MembersStage::watch_terms() {
     }
 }
 
-/// What a follower in office has applied its leader has committed: else it may still be cut.
+/// A follower in office applies only what its leader has committed, or, if the two are a quorum,
+/// has recorded. Anything else may still be truncated.
 void MembersStage::watch_followers(const cluster::ConsensusModuleStatus& leader) {
     for (const auto& [member, status] : statuses_) {
         const bool is_follower = status.role == cluster::Role::follower &&
                                  status.leadership_term_id == leader.leadership_term_id;
         if (!is_follower || status.commit_position <= leader.commit_position) continue;
-        if (!member->node->is_in_office()) continue;
+        // A leader whose recording has just failed no longer says how far that got.
+        const bool is_early =
+            leader.voter_count <= 3 && (leader.append_position == cluster::kNullPosition ||
+                                        status.commit_position <= leader.append_position);
+        if (is_early || !member->node->is_in_office()) continue;
         run_.violation(fmt::format(
             "member {} has applied the log up to {}, but its leader has committed only {}",
             member->id, status.commit_position, leader.commit_position));

@@ -24,10 +24,13 @@ constexpr std::int64_t kInterestDelayMs = 5'000;
 /// What a member runs. A test may change it at any time, but the limits count only from a start.
 struct AccountBuild {
     cluster::ExactlyOnceLimits limits{};
-    std::int64_t refused_amount = 0;  ///< The service throws for it.
+    std::int64_t refused_amount = 0;  ///< The service throws for it, after it has taken the money.
+    std::int64_t fatal_amount = 0;    ///< It ends the process.
+    bool throws_before_changes = false;
     std::int64_t rate = 1;
     bool shows_role = false;
     bool has_interest = false;  ///< Each payment starts a timer, which emits the rate.
+    bool does_interest_fail = false;
     std::function<void()> on_payment{};
     std::int64_t balance = 0;  ///< of the running service
     bool has_calls = true;
@@ -44,13 +47,21 @@ class AccountService final : public cluster::StateMachine {
         if (build.has_interest) enable_events({.drops_when_full = true});
     }
     void on_timer_event(std::int64_t /*id*/, std::int64_t /*timestamp*/) override {
+        build_.balance += build_.does_interest_fail ? 1000 : 0;
         emit(std::to_string(build_.rate));
+        if (build_.does_interest_fail) throw Error("the interest has failed");
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         ++build_.messages;
         const std::int64_t amount = std::stoll(std::string(as_text(message)));
         if (build_.on_payment) build_.on_payment();
-        if (amount == build_.refused_amount) throw Error("the payment has failed");
+        if (amount == build_.fatal_amount)
+            throw AgentTermination::curable("the member must restart: its service has crashed");
+        if (amount == build_.refused_amount) {
+            if (!build_.throws_before_changes) build_.balance -= amount;
+            if (build_.has_interest) emit("half a payment");
+            throw Error("the payment has failed");
+        }
         build_.balance += amount * build_.rate;
         if (build_.has_interest)
             cluster().schedule_timer(amount, cluster().time() + kInterestDelayMs);
@@ -58,6 +69,10 @@ class AccountService final : public cluster::StateMachine {
                            std::string(build_.shows_role ? to_string(cluster().role()) : "") +
                            std::string(build_.padding, ' '));
     }
+    [[nodiscard]] bool throws_before_changes() const override {
+        return build_.throws_before_changes;
+    }
+    [[nodiscard]] bool replies_depend_on_member() const override { return build_.shows_role; }
     void on_query(std::string_view /*caller*/, ConstBytes request,
                   std::string& reply) const override {
         if (as_text(request) == "throw") throw Error("a secret");
@@ -113,16 +128,21 @@ class Bank : private AccountBuilds, public MembersStage {
         return counter(member, cluster::kOutcomesTypeId) == std::to_underlying(condition);
     }
     /// Returns the reply, or "failed" or "refused".
-    std::string pay(const std::string& amount, const std::string& key = "") {
-        return ask(members().front(), [&](auto& client) -> std::string {
-            try {
-                return client.call(amount, {.key = key});
-            } catch (const cluster::CallError& error) {
-                if (error.status() == cluster::CallStatus::failed) return "failed";
-                return error.status() == cluster::CallStatus::not_applied ? "refused"
-                                                                          : error.what();
-            }
-        });
+    std::string pay(
+        const std::string& amount, const std::string& key = "",
+        const std::function<void()>& meanwhile = [] {}) {
+        return ask(
+            members().front(),
+            [&](auto& client) -> std::string {
+                try {
+                    return client.call(amount, {.key = key});
+                } catch (const cluster::CallError& error) {
+                    if (error.status() == cluster::CallStatus::failed) return "failed";
+                    return error.status() == cluster::CallStatus::not_applied ? "refused"
+                                                                              : error.what();
+                }
+            },
+            meanwhile);
     }
     std::string query(Member& first) {
         return ask(first, [](auto& client) { return client.query(""); });
@@ -130,12 +150,6 @@ class Bank : private AccountBuilds, public MembersStage {
     void restart(Member& member) {
         member.node->kill();
         await("the member to be back", [&] { return are_all_active(); });
-    }
-    void confirm_replies() {
-        for (auto& member : members()) {
-            member.node->set("tern.cluster.confirm.replies", "true");
-            restart(member);
-        }
     }
     void await_balance(std::int64_t balance) {
         await(fmt::format("every member to be sound with a balance of {}", balance), [&] {
@@ -263,7 +277,7 @@ TEST(AWrongClock, IsReportedAndExpiresNoKeyEarlyOrLate) {
 
 TEST(ACorrectedProgram, LeavesAFailedCallFailed) {
     expect_to_depend_on(Fault::other_outcomes_ignored, [](sim::Run& run) {
-        Bank bank(run, {.refused_amount = 13});
+        Bank bank(run, {.refused_amount = 13, .throws_before_changes = true});
         bank.expect(bank.pay("13"), "failed");
         bank.expect(bank.pay("100"), "100");
         for (auto& member : bank.members()) {
@@ -277,7 +291,8 @@ TEST(ACorrectedProgram, LeavesAFailedCallFailed) {
 
 TEST(ACorrectedProgram, WithNobodyToCopyFromStopsUntilTheChangeIsAccepted) {
     expect_to_work([](sim::Run& run) {
-        Bank bank(run, {.refused_amount = 13}, run.seed() % 2 == 0 ? 1 : 3);
+        Bank bank(run, {.refused_amount = 13, .throws_before_changes = true},
+                  run.seed() % 2 == 0 ? 1 : 3);
         bank.expect(bank.pay("13"), "failed");
         bank.pass(kNanosPerSecond);
         for (auto& member : bank.members()) {
@@ -306,7 +321,7 @@ TEST(ACorrectedProgram, WithNobodyToCopyFromStopsUntilTheChangeIsAccepted) {
 }
 
 TEST(AnException, OnTheLeaderAloneIsNoFailure) {
-    expect_to_depend_on(Fault::failure_reported_alone, [](sim::Run& run) {
+    expect_to_depend_on(Fault::reply_not_confirmed, [](sim::Run& run) {
         Bank bank(run);
         bank.build_of(bank.await_leader()).refused_amount = 13;
         bank.expect(bank.pay("13"), "13");
@@ -314,15 +329,19 @@ TEST(AnException, OnTheLeaderAloneIsNoFailure) {
     });
 }
 
-TEST(AnException, OnTheLeaderIsNoFailureEvenIfAMemberIsDown) {
-    expect_to_depend_on(Fault::leader_outcomes_trusted, [](sim::Run& run) {
+TEST(AnException, OnOneOfTwoMembersWaitsForTheThird) {
+    expect_to_depend_on(Fault::outcomes_chosen_early, [](sim::Run& run) {
         Bank bank(run);
         bank.expect(bank.pay("1"), "1");
         auto& leader = bank.await_leader();
         bank.lose(bank.after(leader), true);
         bank.build_of(leader).refused_amount = 13;
-        bank.expect(bank.pay("13"), "14");
-        bank.bring_back();
+        bank.build_of(leader).throws_before_changes = true;
+        const std::int64_t back_ns = run.now_ns() + 3 * kNanosPerSecond;
+        const auto bring_back = [&] {
+            if (run.now_ns() > back_ns) bank.bring_back();
+        };
+        bank.expect(bank.pay("13", "", bring_back), "14");
         bank.await_balance(14);
     });
 }
@@ -338,20 +357,115 @@ TEST(AnException, OnAFollowerKeepsItFromAnsweringQueries) {
     });
 }
 
-TEST(AnException, OnBothFollowersUndoesNoAcknowledgedCall) {
-    expect_to_depend_on(Fault::acknowledged_call_outvoted, [](sim::Run& run) {
-        Bank bank(run, {.refused_amount = 13});
+TEST(AFailedCommand, ChangesNothingAndStaysUndoneWithACorrectedProgram) {
+    for (const Fault fault : {Fault::failed_command_kept, Fault::undone_command_forgotten}) {
+        expect_to_depend_on(fault, [](sim::Run& run) {
+            Bank bank(run, {.refused_amount = 13, .has_interest = true},
+                      run.seed() % 2 == 0 ? 1 : 3);
+            auto& first = bank.members().front();
+            bank.expect(bank.pay("100"), "100");
+            bank.expect(bank.pay("13", "key"), "failed");
+            for (auto& member : bank.members()) bank.build_of(member).refused_amount = 0;
+            bank.expect(bank.pay("13", "key"), "failed");
+            bank.expect(bank.query(first), "100");
+            bank.expect(bank.ask(first,
+                                 [](auto& client) {
+                                     return std::to_string(client.event_status().newest.sequence);
+                                 }),
+                        "0");
+            bank.await("a snapshot", [&] {
+                return bank.counter(first, memory::counter_type::kClusterSnapshotCount) > 0;
+            });
+            for (auto& member : bank.members()) member.node->kill();
+            bank.expect(bank.pay("13"), "113");
+            bank.await_balance(113);
+        });
+    }
+}
+
+TEST(AFailedCommand, ThatKillsTheProcessIsUndoneToo) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run, {.fatal_amount = 13}, run.seed() % 2 == 0 ? 1 : 3);
+        bank.expect(bank.pay("100"), "100");
+        bank.expect(bank.pay("13"), "failed");
+        bank.expect(bank.pay("1"), "101");
+        bank.await_balance(101);
+    });
+}
+
+TEST(AFailedCommand, MayBeATimer) {
+    expect_to_depend_on(Fault::failed_command_kept, [](sim::Run& run) {
+        Bank bank(run, {.has_interest = true, .does_interest_fail = true});
+        bank.expect(bank.pay("100"), "100");
+        bank.pass(2 * kInterestDelayMs * kNanosPerMilli);
+        bank.expect(bank.pay("1"), "101");
+    });
+}
+
+TEST(AFailedCommand, NeedsNoRestartIfTheServiceThrowsBeforeItsChanges) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run, {.refused_amount = 13, .throws_before_changes = true, .has_interest = true});
         auto& leader = bank.await_leader();
-        bank.build_of(leader).refused_amount = 0;
-        bank.expect(bank.pay("13"), "13");
-        bank.await_balance(13);
+        const auto lives = leader.node->lives();
+        bank.expect(bank.pay("13"), "failed");
+        bank.expect(bank.ask(leader,
+                             [](auto& client) {
+                                 return std::to_string(client.event_status().newest.sequence);
+                             }),
+                    "0");
+        bank.expect(bank.pay("1"), "1");
+        if (leader.node->lives() != lives) run.violation("the leader has restarted");
+    });
+}
+
+TEST(ConfirmedReplies, StayTrueIfAWitnessGetsAnotherBuildBeforeTheVerdict) {
+    expect_to_depend_on(Fault::own_outcome_forgotten, [](sim::Run& run) {
+        Bank bank(run);
+        bank.expect(bank.pay("1"), "1");
+        bank.pass(kTwoWindowsNs);
+        auto& leader = bank.await_leader();
+        bank.lose(bank.after(leader), true);
+        bank.expect(bank.pay("13", "key"), "14");
+        leader.node->kill();
+        for (auto* member : {&leader, &bank.after(leader)}) {
+            bank.build_of(*member).refused_amount = 13;
+            bank.build_of(*member).throws_before_changes = true;
+        }
+        bank.bring_back();
+        bank.await_balance(14);
+        bank.expect(bank.pay("13", "key"), "14");
+    });
+}
+
+TEST(AFailedCommand, IsNotUndoneOnceItHasBeenAcknowledged) {
+    expect_to_depend_on(Fault::finished_command_undone, [](sim::Run& run) {
+        Bank bank(run);
+        bank.expect(bank.pay("1"), "1");
+        bank.pass(kTwoWindowsNs);
+        bank.expect(bank.pay("13"), "14");
+        bank.pass(200 * kNanosPerMilli);  // All have applied it, but it has no verdict yet.
+        for (auto& member : bank.members()) {
+            member.node->kill();
+            member.node->set_may_fail(true);
+            bank.build_of(member).refused_amount = 13;
+        }
+        bank.await("a member to stop", [&] {
+            return std::ranges::any_of(bank.members(), [](const auto& member) {
+                return has_line(member.node->findings(), "other outcomes than callers were given");
+            });
+        });
+        for (auto& member : bank.members()) {
+            member.node->kill();
+            bank.build_of(member).refused_amount = 0;
+        }
+        bank.expect(bank.pay("1"), "15");
     });
 }
 
 /// The verdict follows the snapshot in the log, so the restarted leader has not seen it. It needs
 /// the member that lacks the deleted log for a quorum.
 void restart_with_an_exception_in_the_snapshot(sim::Run& run, int retained) {
-    Bank bank(run, {.refused_amount = 7}, 3,
+    Bank bank(run, {.refused_amount = 7, .throws_before_changes = true}, 3,
               {{"tern.cluster.retention.snapshots", std::to_string(retained)},
                {"aeron.archive.segment.file.length", "64k"}});
     bank.expect(bank.pay("1"), "1");
@@ -383,7 +497,7 @@ void restart_with_an_exception_in_the_snapshot(sim::Run& run, int retained) {
 }
 
 TEST(AnException, InTheOnlySnapshotLetsAMemberJoinARestartedLeader) {
-    expect_to_depend_on(Fault::confirmation_forgotten,
+    expect_to_depend_on(Fault::oldest_snapshot_withheld,
                         [](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 1); });
 }
 
@@ -418,9 +532,8 @@ TEST(OtherEvents, OfATimerAreFoundWithoutAnyFurtherCall) {
 }
 
 TEST(ConfirmedReplies, AreNeverThoseOfALeaderThatComputesSomethingElse) {
-    expect_to_depend_on(Fault::failure_reported_alone, [](sim::Run& run) {
+    expect_to_depend_on(Fault::reply_not_confirmed, [](sim::Run& run) {
         Bank bank(run);
-        bank.confirm_replies();
         bank.expect(bank.pay("1"), "1");
         bank.build_of(bank.await_leader()).rate = 9;
         bank.expect(bank.pay("1"), "2");
@@ -429,9 +542,8 @@ TEST(ConfirmedReplies, AreNeverThoseOfALeaderThatComputesSomethingElse) {
 }
 
 TEST(ConfirmedReplies, KeepAFollowerThatComputesSomethingElseFromAnsweringQueries) {
-    expect_to_depend_on(Fault::other_outcomes_ignored, [](sim::Run& run) {
+    expect_to_depend_on(Fault::marks_not_compared, [](sim::Run& run) {
         Bank bank(run);
-        bank.confirm_replies();
         auto& odd = bank.after(bank.await_leader());
         bank.build_of(odd).rate = 9;
         bank.expect(bank.pay("1"), "1");
@@ -440,9 +552,8 @@ TEST(ConfirmedReplies, KeepAFollowerThatComputesSomethingElseFromAnsweringQuerie
 }
 
 TEST(ConfirmedReplies, StayTrueIfBothFollowersThrowAndTheLeaderCrashes) {
-    expect_to_depend_on(Fault::failure_reported_alone, [](sim::Run& run) {
+    expect_to_depend_on(Fault::reply_not_confirmed, [](sim::Run& run) {
         Bank bank(run, {.refused_amount = 13});
-        bank.confirm_replies();
         bank.expect(bank.pay("1"), "1");
         auto& leader = bank.await_leader();
         bank.build_of(leader).refused_amount = 0;
@@ -464,35 +575,64 @@ TEST(ConfirmedReplies, StayTrueIfBothFollowersThrowAndTheLeaderCrashes) {
 TEST(ConfirmedReplies, ThatWaitForStalledFollowersAreReported) {
     expect_to_work([](sim::Run& run) {
         Bank bank(run);
-        bank.confirm_replies();
         bank.expect(bank.pay("1"), "1");
         auto& leader = bank.await_leader();
-        bank.build_of(leader).on_payment = [&] {
-            bank.after(leader).node->stall_container(5 * kNanosPerSecond);
-            bank.after(bank.after(leader)).node->stall_container(5 * kNanosPerSecond);
-        };
+        bank.after(leader).node->stall_container(5 * kNanosPerSecond);
+        bank.after(bank.after(leader)).node->stall_container(5 * kNanosPerSecond);
         bank.expect(bank.pay("1"), "2");
         await_error(run, leader, "holds its responses");
     });
 }
 
-TEST(OtherReplies, ThatNoRepairCuresOnlyRaiseTheAlarm) {
+TEST(OtherReplies, OfAllMembersConvergeBeforeAnybodyIsAnswered) {
+    expect_to_depend_on(Fault::chosen_outcomes_confirm, [](sim::Run& run) {
+        Bank bank(run);
+        bank.expect(bank.pay("1"), "1");
+        auto& leader = bank.await_leader();
+        for (auto& member : bank.members()) bank.build_of(member).rate = 2 + member.id;
+        const std::string told = bank.pay("1", "key");
+        bank.lose(leader, true);
+        for (auto& member : bank.members()) bank.build_of(member).rate = 1;
+        bank.expect(bank.pay("1", "key"), told);
+        bank.bring_back();
+        bank.await_balance(std::stoll(told));
+    });
+}
+
+TEST(OtherReplies, ThatTheServiceHasDeclaredNeedNoRepair) {
     expect_to_work([](sim::Run& run) {
         Bank bank(run, {.shows_role = true});
-        std::int64_t balance = 0;
-        const auto pay_for_a_while = [&] {
-            for (int i = 0; i < 12; ++i) {
-                if (std::stoll(bank.pay("1")) != ++balance) run.violation("a wrong balance");
-                bank.pass(1'500 * kNanosPerMilli);
-            }
-        };
-        pay_for_a_while();
         auto& leader = bank.await_leader();
         const auto lives = leader.node->lives();
-        pay_for_a_while();
+        for (int balance = 1; balance <= 4; ++balance) {
+            bank.expect(bank.pay("1"),
+                        fmt::format("{}{}", balance, to_string(cluster::Role::leader)));
+            bank.pass(1'500 * kNanosPerMilli);
+        }
         if (bank.leader() != &leader || leader.node->lives() != lives ||
-            !bank.is(leader, OutcomeCondition::differing))
-            run.violation("the leader does not go on serving with an alarm");
+            !bank.is(leader, OutcomeCondition::agreed))
+            run.violation("the leader does not go on serving");
+    });
+}
+
+TEST(AnEarlyCommit, LetsAFollowerApplyACallBeforeItsLeader) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run);
+        bank.expect(bank.pay("1"), "1");
+        auto& leader = bank.await_leader();
+        auto& follower = bank.after(leader);
+        const auto term = leader.node->node()->module()->status().leadership_term_id;
+        // No acknowledgement arrives, so only the follower can know that the call is committed.
+        for (auto* other = &follower; other != &leader; other = &bank.after(*other))
+            run.world().network().block(other->host->index(), leader.host->index());
+        bank.expect(bank.pay("1", "",
+                             [&] {
+                                 if (bank.build_of(follower).balance == 2)
+                                     run.world().network().heal();
+                             }),
+                    "2");
+        if (leader.node->node()->module()->status().leadership_term_id != term)
+            run.violation("the follower has needed an election");
     });
 }
 

@@ -157,9 +157,14 @@ TEST(Refusals, HeldAnswersStillMeetBackPressure) {
         Door door(run);
         Doorman::pressures = 0;
         door.visit(
-            [](auto& self, auto& client) {
+            [&](auto& self, auto& client) {
                 client.call("ok");
-                for (int i = 0; i < 2; ++i) (void)client.call_async("flood");
+                for (int i = 0; i < 2; ++i) {
+                    (void)client.call_async("flood");
+                    client.poll();
+                    const std::int64_t end_ns = run.now_ns() + 200 * kNanosPerMilli;
+                    while (run.now_ns() < end_ns) self.wait(0);
+                }
                 while (client.pending() > 0) self.wait(client.poll());
             },
             {.on_result = [](const auto&) {}});

@@ -142,8 +142,8 @@ void read_files(const Properties& p, ArchiveContext& c) {
     c.file_io_max_length = length("aeron.archive.file.io.max.length", c.file_io_max_length);
     c.error_buffer_length = length("aeron.archive.error.buffer.length", c.error_buffer_length);
     c.file_sync_level = static_cast<int>(p.get_int("aeron.archive.file.sync.level", 1, 0, 2));
-    c.catalog_file_sync_level =
-        static_cast<int>(p.get_int("aeron.archive.catalog.file.sync.level", c.file_sync_level, 0, 2));
+    c.catalog_file_sync_level = static_cast<int>(
+        p.get_int("aeron.archive.catalog.file.sync.level", c.file_sync_level, 0, 2));
     c.catalog_capacity = p.get_size("aeron.archive.catalog.capacity", c.catalog_capacity);
     c.low_storage_space_threshold =
         p.get_size("aeron.archive.low.storage.space.threshold", c.low_storage_space_threshold);

@@ -213,10 +213,15 @@
     X(program_limits_used, "cluster", "a member decides calls by its own program's limits")        \
     X(wall_clock_expires_keys, "cluster", "keys and clients expire by the leader's wall clock")    \
     X(other_outcomes_ignored, "cluster", "a member does not check its outcomes against the log")   \
-    X(failure_reported_alone, "cluster", "a failure is reported before a quorum has it")           \
+    X(reply_not_confirmed, "cluster", "a response leaves before a quorum has the same outcomes")   \
+    X(marks_not_compared, "cluster", "any member's mark confirms the leader's outcomes")           \
+    X(chosen_outcomes_confirm, "cluster", "a verdict without a quorum confirms outcomes")          \
+    X(outcomes_chosen_early, "cluster", "the leader chooses outcomes before all have voted")       \
+    X(own_outcome_forgotten, "cluster", "a restarted member contradicts what it has confirmed")    \
+    X(failed_command_kept, "cluster", "a service goes on with half of a failed command")           \
+    X(finished_command_undone, "cluster", "a command that fails only in a replay is undone")       \
+    X(undone_command_forgotten, "cluster", "a restart runs an undone command again")               \
     X(leader_outcomes_trusted, "cluster", "the leader logs its own outcomes, whatever the votes")  \
-    X(acknowledged_call_outvoted, "cluster",                                                       \
-      "the followers' exceptions undo an acknowledged call")                                       \
     X(repeated_call_applied, "cluster", "a command that is resent is applied again")               \
     X(replies_not_in_snapshot, "cluster", "a restart loses the stored replies")                    \
     X(calls_not_resent, "cluster", "a command that was lost with the leader is never resent")      \
@@ -359,7 +364,7 @@
       "queued handshakes retransmit as early as a single one")                                     \
     X(spare_keys_reused, "driver", "a responder accepts the same spare keys twice")                \
     X(earlier_snapshot_withheld, "cluster", "an unconfirmed snapshot hides a confirmed one")       \
-    X(confirmation_forgotten, "cluster", "a restart forgets that a snapshot was confirmed")        \
+    X(oldest_snapshot_withheld, "cluster", "the only snapshot is withheld until its verdict")      \
     X(working_file_not_synced, "cluster", "the kernel writes a store's working file in bursts")    \
     X(function_steps_not_charged, "cluster", "a caller's SQL function counts as one step")         \
     X(query_never_expires, "cluster", "a store's query has no time limit")                         \

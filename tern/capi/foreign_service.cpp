@@ -121,7 +121,8 @@ std::int32_t ForeignService::invoke(const Site& site,
     if (status == TERN_OK || (status == TERN_AGAIN && site.kind == Callback::Kind::save)) {
         return status;
     }
-    const bool continues = table_.continues_after_failure != 0 || !table_.schema_steps.empty();
+    const bool continues =
+        table_.continues_after_failure != 0 || !table_.schema_steps.empty() || is_undoable();
     if (continues && site.kind == Callback::Kind::log_entry &&
         (status == TERN_ERROR_CALLBACK || status == TERN_ERROR_SQL) && !is_queueing_) {
         throw Error(describe_callback_failure(status));

@@ -94,6 +94,17 @@ class ForeignService final : public cluster::StateMachine {
         return table_.canonical_snapshots != 0 || table_.save == nullptr;
     }
     [[nodiscard]] bool reads_only_store() const override { return table_.reads_only_store != 0; }
+    [[nodiscard]] bool replies_depend_on_member() const override {
+        return table_.replies_depend_on_member != 0;
+    }
+    [[nodiscard]] bool throws_before_changes() const override {
+        return table_.fails_before_changes != 0;
+    }
+    [[nodiscard]] cluster::ServiceInterfaces service_interfaces() override {
+        cluster::ServiceInterfaces interfaces = StateMachine::service_interfaces();
+        interfaces.has_events = !table_.event_options.empty();
+        return interfaces;
+    }
 
   private:
     [[nodiscard]] bool saves_state() const override { return table_.save != nullptr; }

@@ -85,12 +85,11 @@ TEST_F(CRequests, ARefusalDropsWhatItsCallbackDidAndStopsNothing) {
     EXPECT_EQ(response_.event_count, 2U);
 }
 
-TEST_F(CRequests, OptionsAreCopiedAndAnEventOutlivesItsFailedEntry) {
+TEST_F(CRequests, OptionsAreCopiedAndAFailedCommandLeavesNoEvent) {
     std::string name = "audit";
     const char* const names = name.c_str();
     events_.consumers = &names;
     events_.consumer_count = 1;
-    service_.table.continues_after_failure = 1;
     ASSERT_EQ(open(), TERN_OK);
     name[0] = '?';
     events_ = {};
@@ -100,8 +99,7 @@ TEST_F(CRequests, OptionsAreCopiedAndAnEventOutlivesItsFailedEntry) {
     ASSERT_EQ(ask(TERN_REQUEST_EVENT_STATUS), TERN_OK);
     EXPECT_EQ(text_of(response_.event_status->consumers[0].name), "audit");
     ASSERT_EQ(ask(TERN_REQUEST_EVENTS), TERN_OK);
-    ASSERT_EQ(response_.event_count, 1U);
-    EXPECT_EQ(text_of(response_.events[0].data), "bad");
+    EXPECT_EQ(response_.event_count, 0U);
 }
 
 TEST_F(CRequests, StructuresOfEarlierReleasesHaveNeitherQueriesNorEvents) {

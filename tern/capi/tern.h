@@ -171,8 +171,8 @@ typedef struct tern_service {
     /// or remove `save`.
     int32_t (*configure)(void* instance, struct tern_service* service);
 
-    /// Not 0: if the callback of a log entry returns tern_fail(), only that entry fails, and its
-    /// caller gets TERN_CALL_FAILED. Return TERN_ERROR_FAILED for a failure that other members may
+    /// A call, a timer or an offered message whose callback returns tern_fail() is undone. Any other
+    /// entry stops the member, unless this is not 0. Return TERN_ERROR_FAILED for a failure that other members may
     /// not share, such as a lack of memory: that still ends the member.
     int64_t continues_after_failure;
 
@@ -196,6 +196,12 @@ typedef struct tern_service {
     /// With a schema and without `save`, only the leader runs the callbacks and answers queries.
     /// Not 0: the service keeps no cache in memory, so every member answers queries.
     int64_t reads_only_store;
+
+    /// Not 0: replies, timers or offered messages may differ between members. Only the status of
+    /// each call and the events are confirmed then.
+    int64_t replies_depend_on_member;
+    /// Not 0: no command fails after it has changed the state, so undoing one needs no restart.
+    int64_t fails_before_changes;
 } tern_service;
 
 typedef struct tern_cluster_info {
@@ -229,7 +235,7 @@ int32_t tern_cancel_timer(tern_context context, int64_t timer);
 int32_t tern_close_session(tern_context context, int64_t session);
 
 /// Appends an event of up to 64 KiB to the service's stream. It is allowed where tern_offer() is,
-/// but is not queued: with `continues_after_failure`, the event remains if the callback then fails.
+/// but is not queued: the event remains if the callback then fails and is not undone.
 int32_t tern_emit(tern_context context, const void* event, size_t length);
 /// Whether the consumers are so far behind that calls are refused.
 int32_t tern_events_full(tern_context context, int32_t* is_full);

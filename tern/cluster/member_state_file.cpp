@@ -22,8 +22,8 @@ constexpr std::uint32_t kVersionWithConfiguration = 2;
 /// The version of the fields that a release without them ignores, and erases when it writes the
 /// file.
 constexpr std::uint32_t kStateExtensionVersion = 1;
-/// Version 2 of the first page adds `agrees_since`, and version 3 `confirmed_position`. Earlier
-/// ones have zeros there.
+/// Version 2 of the first page adds `agrees_since`, and version 3 a field that is no longer used.
+/// Earlier ones have zeros there.
 constexpr std::uint32_t kPageExtensionVersion = 3;
 constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
 
@@ -40,14 +40,14 @@ struct StatePage {
     std::uint8_t accepts_loss;
     std::uint32_t boot_id_length;
     std::uint32_t recording_count;
-    std::array<char, MemberState::kMaxBootIdLength> boot_id;
+    std::array<char, kMaxBootIdLength> boot_id;
     std::array<std::int64_t, MemberState::kMaxDisposableRecordings> recordings;
     std::uint32_t extension_version;
     std::uint32_t is_diverged;
     std::uint64_t origin;
     std::int64_t installed_position;
     std::int64_t agrees_since;
-    std::int64_t confirmed_position;
+    std::int64_t unused;
     std::array<std::byte, 744> reserved;
 };
 static_assert(sizeof(StatePage) == 4096);
@@ -142,8 +142,7 @@ std::optional<MemberState> read_state_page(const StatePage& page) {
                        .origin = page.origin,
                        .installed_position = page.installed_position,
                        .is_diverged = page.is_diverged != 0,
-                       .agrees_since = page.agrees_since,
-                       .confirmed_position = page.confirmed_position};
+                       .agrees_since = page.agrees_since};
 }
 
 StatePage state_page(const MemberState& state) {
@@ -167,7 +166,6 @@ StatePage state_page(const MemberState& state) {
     page.extension_version = kPageExtensionVersion;
     page.is_diverged = state.is_diverged ? 1 : 0;
     page.agrees_since = state.agrees_since;
-    page.confirmed_position = state.confirmed_position;
     page.origin = state.origin;
     page.installed_position = state.installed_position;
     return with_checksum(page);

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/cluster/boot_id.hpp"
 #include "tern/cluster/configuration.hpp"
 #include "tern/cluster/consensus/rules/admission.hpp"
 #include "tern/platform/platform.hpp"
@@ -48,7 +49,6 @@ enum class PendingInstall : std::uint8_t {
 
 struct MemberState {
     static constexpr std::size_t kMaxDisposableRecordings = 400;
-    static constexpr std::size_t kMaxBootIdLength = 64;
 
     std::int32_t member_id = -1;  ///< -1 if a tool has created the file
     ClusterIdentity identity{};
@@ -71,8 +71,6 @@ struct MemberState {
     bool is_diverged = false;
     /// The position of the snapshot with which it last stopped being diverged, or 0.
     std::int64_t agrees_since = 0;
-    /// The position of a snapshot whose exceptions a quorum has confirmed, or 0.
-    std::int64_t confirmed_position = 0;
 
     bool operator==(const MemberState&) const = default;
 };

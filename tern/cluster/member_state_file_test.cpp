@@ -71,7 +71,6 @@ TEST_F(MemberStateFileTest, ReadsAFileWithTheFirstExtension) {
     EXPECT_EQ(file.state(), state_);
     MemberState later = state_;
     later.agrees_since = 4096;
-    later.confirmed_position = 8192;
     file.save(later);
     EXPECT_EQ(MemberStateFile(storage_, "/c").state(), later);
 }

@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
+#include "tern/archive/archive_context.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/node/profile.hpp"
-#include "tern/archive/archive_context.hpp"
 
 namespace tern::node {
 namespace {

@@ -21,10 +21,10 @@ Properties restart_with(std::string_view earlier, std::string_view given = "") {
 
 TEST(RememberedGuards, LastUntilAStartGivesAnotherValue) {
     const auto* const guards =
-        "tern.cluster.event.readers=etl, bi\ntern.cluster.confirm.replies=on";
+        "tern.cluster.event.readers=etl, bi\ntern.cluster.restart.needs.admission=on";
     EXPECT_EQ(restart_with(guards).find("tern.cluster.event.readers"), "etl, bi");
-    const Properties changed = restart_with(guards, "TERN_CLUSTER_CONFIRM_REPLIES=false");
-    EXPECT_THAT(format_guards(changed), ::testing::Not(HasSubstr("confirm")));
+    const Properties changed = restart_with(guards, "TERN_CLUSTER_RESTART_NEEDS_ADMISSION=false");
+    EXPECT_THAT(format_guards(changed), ::testing::Not(HasSubstr("admission")));
     EXPECT_THAT(format_guards(changed), HasSubstr("readers=etl, bi"));
 }
 

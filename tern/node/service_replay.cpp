@@ -98,6 +98,24 @@ std::int64_t checked_entry_position(const cluster::StoredLog& log, std::int64_t 
                             position, log.start(), log.end()));
 }
 
+/// The entry that says so follows each command, so the log is searched before it is replayed. A
+/// command that `--until` names is run all the same, because somebody wants to debug it.
+std::set<std::int64_t> find_undone(const cluster::StoredLog& log,
+                                   std::optional<std::int64_t> until) {
+    std::set<std::int64_t> undone;
+    try {
+        cluster::StoredLogReader reader(log, log.start());
+        while (const auto stored = reader.next()) {
+            const auto entry = wire::decode<cluster::OutcomeEntry>(stored->bytes);
+            if (entry && entry->kind == std::to_underlying(cluster::OutcomeEntry::Kind::undone) &&
+                entry->value != until)
+                undone.insert(entry->value);
+        }
+    } catch (const Error&) {  // NOLINT(bugprone-empty-catch): The replay reports what it meets.
+    }
+    return undone;
+}
+
 class ServiceReplay {
   public:
     ServiceReplay(std::shared_ptr<cluster::ClusteredService> service, const cluster::StoredLog& log,
@@ -110,6 +128,7 @@ class ServiceReplay {
           events_(options.events_after.transform(
               [&](auto after) { return ReplayedEvents(*service, after); })),
           stops_on_exception_(service->stops_on_exception()),
+          undone_(find_undone(log, options.until)),
           host_(std::move(service),
                 {.member_id = log.member_id(),
                  .on_output =
@@ -118,6 +137,7 @@ class ServiceReplay {
                          print_replay_line(steps_, "  the service " + describe_output(output));
                      },
                  .service_id = options.service_id,
+                 .undone = undone_,
                  .store = std::move(store)}) {}
 
     /// Starts the service, and returns the position of its state.
@@ -188,16 +208,14 @@ class ServiceReplay {
         const std::int64_t begin = std::exchange(decided_end_, end);
         if (end == begin || end == position) return;  // Format 2 begins without a window.
         ++windows_;
-        const auto& [decisions, details, disputed_end] = tables_->outcomes().findings();
+        const auto& [outcomes, details, disputed_end] = tables_->outcomes().findings();
         if (disputed_end == end) ++disputed_windows_;
-        if ((decisions.last_end != end && details.last_end != end) ||
-            ++differing_windows_ > kMaxReportedExceptions)
-            return;
+        if (outcomes.last_end != end || ++differing_windows_ > kMaxReportedExceptions) return;
         print_replay_line(
             stderr,
             fmt::format("{} differs from the log, for the entries after position {} and up to {}",
-                        decisions.last_end == end ? "the status of a call, an exception or an event"
-                                                  : "a reply, a timer or an offered message",
+                        details.last_end != end ? "the status of a call, an exception or an event"
+                                                : "a reply, a timer or an offered message",
                         begin, end));
     }
 
@@ -214,9 +232,8 @@ class ServiceReplay {
                               "the previous one, and compare the outputs");
         }
         if (disputed_windows_ > 0) {
-            print_replay_warning(fmt::format(
-                "the members did not agree on {} of the windows, which are not fully checked",
-                disputed_windows_));
+            print_replay_warning(fmt::format("no quorum of the members agreed on {} of the windows",
+                                             disputed_windows_));
         }
         if (windows.pending_end != 0 || windows.open != cluster::OutcomeDigest{}) {
             print_replay_warning(fmt::format(
@@ -276,6 +293,13 @@ class ServiceReplay {
             print_replay_line(
                 steps_, fmt::format("applying position {}: {}", entry.end, describe_entry(entry)));
         }
+        if (undone_.contains(entry.end)) {
+            print_replay_line(
+                steps_,
+                fmt::format(
+                    "the cluster has undone the command at position {0}; `--until {0}` runs it",
+                    entry.end));
+        }
         if (is_at_last_) {
             // Through this pointer, no optimiser can call a renamed copy of the function.
             void (*const volatile stop_here)() = tern_replay_break;
@@ -295,7 +319,7 @@ class ServiceReplay {
         } catch (const AgentTermination& error) {
             throw locate(error);
         } catch (const std::exception& error) {
-            if (stops_on_exception_) throw locate(error);
+            if (stops_on_exception_ && !host_.is_failure_undone()) throw locate(error);
             report(locate(error));
         }
     }
@@ -325,6 +349,7 @@ class ServiceReplay {
     bool is_at_last_ = false;
     std::int64_t exceptions_ = 0;
     bool stops_on_exception_;
+    std::set<std::int64_t> undone_;
     cluster::OfflineHost host_;
 };
 

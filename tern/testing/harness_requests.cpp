@@ -47,11 +47,13 @@ auto finishing_with(FunctionRef<void()> finish, const auto& action) {
 class Rerun {
   public:
     Rerun(const std::shared_ptr<cluster::ClusteredService>& service,
-          const std::optional<cluster::OfflineSnapshot>& origin, std::int32_t member_id)
+          const std::optional<cluster::OfflineSnapshot>& origin, std::int32_t member_id,
+          std::set<std::int64_t> undone)
         : service_(service),
           host_(service, {.member_id = member_id,
                           .on_output = [this](const auto& output) { outputs_.push_back(output); },
-                          .is_new_log = true}) {
+                          .is_new_log = true,
+                          .undone = std::move(undone)}) {
         origin ? host_.start(*origin) : host_.start();
         cursor_ = events_of(*service_, {.sequence = UINT64_MAX}).cursor;
     }
@@ -172,8 +174,8 @@ cluster::EventStatus ServiceHarness::event_status() {
 }
 
 void ServiceHarness::verify_outcomes(const ServiceFactory& other) {
-    Rerun own(factory_(), origin_, 0);
-    Rerun changed(other(), origin_, 0);
+    Rerun own(factory_(), origin_, 0, undone_);
+    Rerun changed(other(), origin_, 0, undone_);
     for (const LogEntry& entry : log_) {
         const Outcome expected = own.apply(entry);
         const Outcome actual = changed.apply(entry);
@@ -191,7 +193,7 @@ void ServiceHarness::verify_events() {
     const auto follower = factory_();
     if (follower == service_)
         throw Error("the service factory must return a new instance each time");
-    Rerun rerun(follower, origin_, 1);
+    Rerun rerun(follower, origin_, 1, undone_);
     for (const LogEntry& entry : log_) rerun.apply(entry);
     const Outcome expected = events_of(*service_);
     const Outcome actual = events_of(*follower);

@@ -37,7 +37,7 @@ class MemberService final : public cluster::ClusteredService {
         if (replica_.service() == nullptr) return {};
         cluster::ServiceInterfaces interfaces = replica_.service()->service_interfaces();
         interfaces.tables = nullptr;  // Only the replica's own host may change its state.
-        interfaces.transact = nullptr;
+        interfaces.transact = interfaces.run_timer = nullptr;
         interfaces.store = nullptr;
         if (!interfaces.query) return interfaces;
         // The replica's own host must know of the query, in order to refuse what it sends.

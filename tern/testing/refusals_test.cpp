@@ -116,12 +116,46 @@ TEST(Refusal, LeavesTheAcknowledgementOfItsCommand) {
     EXPECT_EQ(harness.event_status().consumers.at(0).cursor, cursor);
 }
 
-TEST(Refusal, IsTheOnlyExceptionThatUndoesEffectsWithoutAStore) {
+TEST(AnException, UndoesTheEffectsOfACallButNotOfAPlainMessage) {
     ServiceHarness harness(doorman(Kind::calls));
     const auto other = harness.connect();
     EXPECT_THROW(harness.call("throw"), Error);
+    EXPECT_THAT(harness.take_replies(other), ElementsAre());
+    EXPECT_EQ(harness.read_events().size(), 0U);
+    EXPECT_THROW(harness.send(harness.connect(), "throw"), Error);
     EXPECT_THAT(harness.take_replies(other), ElementsAre("news"));
     EXPECT_EQ(harness.read_events().size(), 1U);
+}
+
+struct Till final : cluster::StateMachine {
+    void on_message(cluster::ClientSession* sender, ConstBytes amount) override {
+        ++receipts;
+        total += std::stoi(std::string(as_text(amount)));
+        answer(sender, std::to_string(receipts) + " for " + std::to_string(total));
+    }
+    void save(cluster::SnapshotWriter& snapshot) override {
+        snapshot.write(std::to_string(receipts));
+        snapshot.write(std::to_string(total));
+    }
+    void load(ConstBytes record) override {
+        receipts = std::exchange(total, std::stoi(std::string(as_text(record))));
+    }
+    Till() { enable_exactly_once(); }
+
+    int receipts = 0;
+    int total = 0;
+};
+
+TEST(AnException, UndoesWhatACallHasChangedInMemory) {
+    ServiceHarness harness(make_service<Till>);
+    EXPECT_EQ(harness.call("5"), "1 for 5");
+    EXPECT_THROW(harness.call("five", {.key = "a"}), std::invalid_argument);
+    EXPECT_THROW(harness.call("five", {.key = "a"}), cluster::CallError);
+    EXPECT_EQ(harness.call("5"), "2 for 10");
+    harness.verify_outcomes(make_service<Till>);
+    harness.restart();
+    EXPECT_THROW(harness.call("six"), std::invalid_argument);
+    EXPECT_EQ(harness.call("6"), "3 for 16");
 }
 
 TEST(Refusal, HeldEventsFillTheTableAsAppendedOnesDo) {

@@ -7,6 +7,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 #include "tern/testing/replica.hpp"
 
 namespace tern::testkit {
@@ -22,15 +23,23 @@ ServiceHarness::ServiceHarness(ServiceFactory factory, std::optional<std::int32_
     start(nullptr, version);
 }
 
-void ServiceHarness::start(const Snapshot* snapshot, std::optional<std::int32_t> version) {
-    auto instance = factory_();
+std::unique_ptr<cluster::OfflineHost> ServiceHarness::make_host(
+    std::shared_ptr<cluster::ClusteredService>& instance) {
+    instance = factory_();
     if (instance && instance == service_) {
         throw Error("the service factory must return a new instance each time");
     }
-    auto host = std::make_unique<cluster::OfflineHost>(
+    return std::make_unique<cluster::OfflineHost>(
         instance,
         cluster::OfflineHostOptions{.on_output = [this](const auto& output) { on_output(output); },
-                                    .is_new_log = true});
+                                    .is_new_log = true,
+                                    .undone = undone_});
+}
+
+void ServiceHarness::start(const Snapshot* snapshot, std::optional<std::int32_t> version) {
+    undone_.clear();
+    std::shared_ptr<cluster::ClusteredService> instance;
+    auto host = make_host(instance);
     if (snapshot == nullptr) {
         host->start();
     } else {
@@ -118,6 +127,7 @@ void ServiceHarness::restart(const Snapshot& snapshot) {
 
 void ServiceHarness::on_output(const cluster::ServiceOutput& output) {
     using enum cluster::ServiceOutput::Kind;
+    if (is_rebuilding_) return;
     if (output.kind == reply && response_ != nullptr &&
         cluster::CallEnvelope::read(as_bytes(output.message))) {
         *response_ = output.message;
@@ -136,7 +146,32 @@ void ServiceHarness::apply(LogEntry entry) {
     point_.position += kHarnessEntryLength;
     entry.point = point_;
     log_.push_back(entry);
-    deliver_entry(*host_, entry);
+    try {
+        deliver_entry(*host_, entry);
+    } catch (const std::exception&) {
+        if (host_->needs_undo()) rebuild();
+        throw;
+    }
+}
+
+/// Like a member, it undoes the last entry by replaying the others on a new instance.
+void ServiceHarness::rebuild() {
+    undone_.insert(point_.position);
+    std::shared_ptr<cluster::ClusteredService> instance;
+    auto host = make_host(instance);
+    const cluster::ScopedValue rebuilding(is_rebuilding_, true);
+    origin_ ? host->start(*origin_) : host->start();
+    host->change_role(cluster::Role::leader);
+    for (const LogEntry& entry : log_) {
+        try {
+            deliver_entry(*host, entry);
+        } catch (const AgentTermination&) {
+            throw;
+        } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): The test has seen it.
+        }
+    }
+    host_ = std::move(host);
+    replaced_.push_back(std::exchange(service_, std::move(instance)));
 }
 
 void ServiceHarness::run_until(std::int64_t end_time) {

@@ -125,7 +125,8 @@ class ServiceHarness {
     void restart(const Snapshot& snapshot);
     void restart() { restart(take_snapshot()); }
 
-    /// The current instance, until the next restart. Throws std::bad_cast for another type.
+    /// The current instance, until the next restart or undone command. Throws std::bad_cast for
+    /// another type.
     template <typename Service>
     [[nodiscard]] Service& service() {
         return dynamic_cast<Service&>(*service_);
@@ -136,6 +137,9 @@ class ServiceHarness {
     void begin_term(std::int32_t version);
     void on_output(const cluster::ServiceOutput& output);
     void apply(LogEntry entry);
+    void rebuild();
+    [[nodiscard]] std::unique_ptr<cluster::OfflineHost> make_host(
+        std::shared_ptr<cluster::ClusteredService>& instance);
     /// Sends a message of the exactly-once protocol, and returns the response.
     std::string exchange(std::int64_t client, std::string message);
     void run_until(std::int64_t time);
@@ -154,6 +158,10 @@ class ServiceHarness {
     // What the two verify functions replay.
     std::optional<cluster::OfflineSnapshot> origin_;
     std::vector<LogEntry> log_;
+    std::set<std::int64_t> undone_;  // the positions of the entries that have been undone
+    bool is_rebuilding_ = false;
+    // A test may still refer to an instance that an undo has replaced.
+    std::vector<std::shared_ptr<cluster::ClusteredService>> replaced_;
 };
 
 }  // namespace tern::testkit

@@ -33,7 +33,7 @@ class ClusterBenchmarks : public ::testing::Test {
 
 TEST_F(ClusterBenchmarks, CallsComparesASettingOrAProgramWithTheBaseline) {
     const auto result = run({"bench", "calls", "--rounds", "2", "--pairs", "1", "--seconds", "0.05",
-                             "-Dtern.cluster.confirm.replies=true"});
+                             "-Dtern.cluster.log.format=3"});
     const auto& cpu = result.at("32 B, CPU time of a call, us");
     EXPECT_EQ(cpu.at("baseline").size(), 2U);
     EXPECT_EQ(cpu.at("this").size(), 2U);

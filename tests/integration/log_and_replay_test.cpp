@@ -263,15 +263,15 @@ TEST_F(LogAndReplay, TheToolsTreatEachCallOfABatchAsAnEntry) {
         while (command == "three" && client->pending() > 0) client->wait();
     }
     const auto deadline_ns = platform_.clock.nano_time() + support::kPatienceNs;
-    while (!member_->wait(kNanosPerMilli) && platform_.clock.nano_time() < deadline_ns)
-        client->poll();
+    while (client->pending() > 0 && platform_.clock.nano_time() < deadline_ns) client->poll();
+    kill_member();
     const auto logged_calls = [&] {
         std::vector<json> calls = entries({});
         std::erase_if(calls, [](const json& entry) { return !entry.contains("command"); });
         return calls;
     };
     const auto calls = logged_calls();
-    ASSERT_EQ(calls.size(), commands.size());
+    ASSERT_GE(calls.size(), commands.size());  // The last is sent again after the restart.
     EXPECT_EQ(calls[2]["position"], calls[0]["position"].get<std::int64_t>() + 64);
     for (std::size_t i = 0; i < 3; ++i) {
         EXPECT_EQ(calls[i]["command"], commands[i]);
@@ -280,7 +280,8 @@ TEST_F(LogAndReplay, TheToolsTreatEachCallOfABatchAsAnEntry) {
     }
 
     const std::string poison = calls[5]["position"].dump();
-    EXPECT_THAT(expect_exit(*member_, 1), HasSubstr("--before " + poison));
+    EXPECT_THAT(tern({"errors", data_}), HasSubstr(poison + " has been undone"));
+    EXPECT_THAT(replay({"--from-start"}), HasSubstr("undone the command at position " + poison));
     platform_.storage.rename(data_, data_ + ".old");
     EXPECT_THAT(tern({"restore", data_ + ".old", data_, "--before", poison}),
                 HasSubstr("\"throw\""));

@@ -89,8 +89,9 @@ TEST_F(SafeDefaults, AMemberThatMovesToADataDirectoryKeepsItsHistory) {
     const Words flags{"--members", "localhost:9000", "--service", "counter"};
     const auto guards = [&] {
         const std::string path = data(0) + "/guards.conf";
-        return platform_.storage.exists(path) ? platform::read_property_text(path, platform_.storage)
-                                              : "";
+        return platform_.storage.exists(path)
+                   ? platform::read_property_text(path, platform_.storage)
+                   : "";
     };
     const auto run_once = [&](Words words) {
         words.insert(words.end(), flags.begin(), flags.end());

@@ -8,6 +8,7 @@ import tern_cluster as tern
 class Account(tern.StateMachine):
     exactly_once = True
     canonical_snapshots = True
+    replies_depend_on_member = True  # Only a snapshot shows the difference.
     balance = 0
 
     def on_message(self, sender, amount):

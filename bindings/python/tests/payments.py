@@ -4,6 +4,7 @@ It charges a fee while a file with the suffix .fee exists beside that one.
 """
 
 import json
+import os
 import pathlib
 import sys
 
@@ -17,9 +18,13 @@ class Payments(tern.StateMachine):
     exactly_once = tern.ExactlyOnceLimits(max_key_bytes=BUILD.get("max_key_bytes", 1 << 20))
     answers_queries = True
     stops_on_exception = False
+    raises_before_changes = not BUILD.get("counts_first")
     paid = 0
 
     def on_message(self, sender, amount):
+        self.paid += 1000 if BUILD.get("counts_first") and not amount.isdigit() else 0
+        if amount == b"crash":
+            os.abort()
         self.paid += int(float(amount) if BUILD.get("is_corrected") else amount)
         self.paid += BUILD_PATH.with_suffix(".fee").exists()
         self.answer(sender, str(self.paid))

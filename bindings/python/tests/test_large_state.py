@@ -10,7 +10,7 @@ from members import PATIENCE_SECONDS, TERN, running_cluster, wait_for
 HOARD = pathlib.Path(__file__).with_name("hoard.py")
 
 
-def test_calls_are_served_while_both_followers_save(tmp_path, monkeypatch):
+def test_calls_are_served_while_a_follower_saves(tmp_path, monkeypatch):
     def issue(name, role):
         subprocess.check_output([TERN, "certs", "issue", tmp_path / "certs", name, role])
         return str(tmp_path / "certs" / name)
@@ -30,8 +30,7 @@ def test_calls_are_served_while_both_followers_save(tmp_path, monkeypatch):
         hold.touch()
         for _ in range(17):
             client.call(bytes(1 << 20))
-        for follower in followers:
-            follower.await_output("holding the snapshot")
+        wait_for("a save", lambda: any("holding the snapshot" in f.output() for f in followers))
         assert [client.call("") for _ in range(3)] == [b"18", b"19", b"20"]
         hold.unlink()
         wait_for("the leader's copy", lambda: leader.metrics()["aeron_cluster_snapshots_total"])

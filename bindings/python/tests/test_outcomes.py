@@ -1,5 +1,6 @@
 """What a caller was told stays true on real members, when their limits or programs change."""
 
+import concurrent.futures
 import json
 import pathlib
 import subprocess
@@ -7,7 +8,7 @@ import sys
 
 import pytest
 import tern_cluster as tern
-from members import TERN, running_cluster, wait_for
+from members import PATIENCE_SECONDS, TERN, running_cluster, wait_for
 
 PAYMENTS = pathlib.Path(__file__).with_name("payments.py")
 
@@ -102,13 +103,53 @@ def test_confirmed_replies_are_never_those_of_a_leader_that_computes_something_e
     builds = [tmp_path / f"{member_id}.json" for member_id in range(3)]
     for build in builds:
         build.write_text("{}")
-    programs = [[*program(build), "-Dtern.cluster.confirm.replies=true"] for build in builds]
+    programs = [program(build) for build in builds]
     with running_cluster(*programs) as cluster, tern.Client(cluster.endpoints) as client:
         assert client.call("100") == b"100"
         leader = cluster.leader()
         builds[leader.id].with_suffix(".fee").touch()
         assert client.call("20") == b"120"
         leader.await_output("outcomes differ")
+
+
+def test_a_command_that_throws_halfway_stays_undone_with_a_corrected_build(build):
+    build.write_text('{"counts_first": true}')
+    with running_cluster(*[program(build)] * 3) as cluster:
+        fail_once_and_pay(cluster.endpoints)
+        for member in cluster.members:
+            member.await_output("has been undone: ")
+        errors = subprocess.run([TERN, "errors", member.data], check=False, capture_output=True)
+        assert b"has been undone" in errors.stdout and b"100.00" in errors.stdout
+        build.write_text('{"is_corrected": true}')
+        for member in cluster.members:
+            restart(member)
+            await_health(member)
+            assert "outcomes differ" not in member.output()
+        with tern.Client(cluster.endpoints) as client:
+            assert client.call("1.00") == b"101"
+
+
+@pytest.mark.parametrize("size", [1, 3])
+def test_a_command_that_kills_every_member_fails_once_they_are_restarted(build, size):
+    def has_ended():
+        for member in cluster.members:
+            if member.process.poll() is not None:
+                member.start()
+        return call.done()
+
+    build.write_text('{"counts_first": true}')
+    with (
+        running_cluster(*[program(build)] * size) as cluster,
+        tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
+        concurrent.futures.ThreadPoolExecutor() as pool,
+    ):
+        assert client.call("100") == b"100"
+        call = pool.submit(client.call, "crash")
+        wait_for("the call to end", has_ended)
+        assert isinstance(call.exception(), tern.CallFailedError)
+        call = pool.submit(client.call, "1")
+        wait_for("the next call to end", has_ended)
+        assert call.result() == b"101"
 
 
 def test_an_operator_raises_a_limit_on_a_running_cluster(build):

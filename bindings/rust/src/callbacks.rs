@@ -170,6 +170,8 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         newest_version: (*S::VERSIONS.end()).into(),
         canonical_snapshots: S::CANONICAL_SNAPSHOTS.into(),
         reads_only_store: S::READS_ONLY_STORE.into(),
+        replies_depend_on_member: S::REPLIES_DEPEND_ON_MEMBER.into(),
+        fails_before_changes: S::PANICS_BEFORE_CHANGES.into(),
         configure: (!S::SCHEMA.is_empty()).then_some(configure::<S>),
         continues_after_failure: (!S::STOPS_ON_PANIC).into(),
         ..Zeroed::zeroed()

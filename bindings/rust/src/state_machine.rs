@@ -53,8 +53,16 @@ pub trait StateMachine: 'static {
     /// from a quorum's then restarts from theirs. Saving must then not change the state.
     const CANONICAL_SNAPSHOTS: bool = false;
 
-    /// Whether a panic in the callback of a log entry stops the member. Otherwise only that entry
-    /// fails, and what it has changed stays changed, so it must panic on every member alike.
+    /// Whether replies, timers or offered messages may differ between members. Only the status of
+    /// each call and the events are confirmed then.
+    const REPLIES_DEPEND_ON_MEMBER: bool = false;
+
+    /// Whether no command panics or fails after it has changed the state. A failed command then
+    /// needs no restart to be undone.
+    const PANICS_BEFORE_CHANGES: bool = false;
+
+    /// Whether a panic that is not undone, such as one in a plain message, stops the member.
+    /// Otherwise only that entry fails, and what it has changed stays changed.
     const STOPS_ON_PANIC: bool = true;
 
     /// Applies a command, or a message from [`Context::offer`].

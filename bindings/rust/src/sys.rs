@@ -180,6 +180,8 @@ pub struct tern_service {
     pub schema: *const *const ::std::os::raw::c_char,
     pub schema_count: usize,
     pub reads_only_store: i64,
+    pub replies_depend_on_member: i64,
+    pub fails_before_changes: i64,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -117,7 +117,7 @@ class ConsensusModule::Impl {
     Phase phase_ = Phase::starting;
     ServiceMessages service_messages_{
         core_, [this](const auto& request) { configurations_.on_tool_request(request); }};
-    ReadRounds read_rounds_{core_, core_.standing, core_.links};
+    ReadRounds read_rounds_{core_, core_.standing, core_.terms, core_.links};
     Readers readers_{core_, core_.standing, core_.conditions, read_rounds_, core_.event_rights};
     Ingress ingress_{core_, readers_, [this](ConstBytes request, const client::Header& header) {
                          outside_requests_.on_message(request, header);
@@ -160,7 +160,7 @@ class ConsensusModule::Impl {
     BackupSessions backups_{core_, retention_};
     Requests outside_requests_{core_, leader_, backups_, readers_};
     NodeRequests requests_{core_};
-    OutcomeWatch outcomes_{core_, core_.standing, core_.links};
+    OutcomeWatch outcomes_{core_, core_.standing, core_.confirmations, core_.links};
     ConsensusInvariants invariants_;
     ModuleConnection connection_{core_, handlers()};
     CloseSteps closing_{core_};
@@ -219,7 +219,7 @@ int ConsensusModule::Impl::recover() {
     core_.join.readers().watch(core_.aeron->counters_reader(), recovery.service_client_ids());
     core_.terms = {rules::Term(core_.files.node_state().candidate_term_id()),
                    rules::Term(recovery.plan().last_leadership_term_id)};
-    outcomes_.on_started(recovery.extent().start_position, recovery.plan().appended_log_position);
+    outcomes_.on_started(recovery.plan().appended_log_position);
     start_election(recovery.plan(), -1);
     startup_.reset();
     core_.tell_of_election("node started");
@@ -340,7 +340,7 @@ int ConsensusModule::Impl::run() {
     work += begin_election();
     if (!may_do_housekeeping()) pause_housekeeping();
     work += service_messages_.poll(connection_.control());
-    work += outcomes_.poll();
+    work += core_.confirmations.poll() + outcomes_.poll();
     work += snapshotting_.poll(is_catching_up() && core_.committed_log().has_value());
     if (election_ != nullptr) {
         termination_.leave_if_stranded();

@@ -93,12 +93,23 @@ int ModuleCore::update_leader_position() {
     if (has_advanced || is_heartbeat_due) advance_commit_position(quorum);
     has_unsent_commit_ = has_unsent_commit_ || has_advanced;
     // Unless somebody waits for the followers to apply the log, one message a tick is enough.
+    // Followers that have committed early need even fewer.
+    const bool is_known = !is_heartbeat_due && commit_position() <= broadcast_position_ &&
+                          now - next_commit_message_ns_ + ctx.leader_heartbeat_interval_ns <
+                              Confirmations::kStallNs / 4;
+    const bool is_prompt =
+        now < readers_end_ns_ || (!platform.clock.is_between_ticks() && !is_known);
+    const bool has_announced = announce_recorded(*append);
+    const bool has_marks = outcomes.is_logged() && !outcomes.logs_changes() && !has_announced &&
+                           (is_heartbeat_due || (is_prompt && confirmations.has_unannounced()));
+    if (has_marks) confirmations.announce();
     const bool may_postpone =
-        platform.clock.is_between_ticks() && now >= readers_end_ns_ && outcomes.pending_end() == 0;
+        !is_prompt && outcomes.pending_end() == 0 &&
+        (commit_position() <= early_commit_position() || !outcomes.awaits_marks());
     if (!is_heartbeat_due && (!has_unsent_commit_ || may_postpone)) {
         if (!planted(Fault::heartbeat_sets_no_deadline))
             platform.clock.wake_by(next_commit_message_ns_);
-        return has_advanced ? 1 : 0;
+        return has_advanced || has_announced || has_marks ? 1 : 0;
     }
     has_unsent_commit_ = false;
     broadcast(wire::cluster::CommitPosition{.leadership_term_id = term().value(),
@@ -106,6 +117,21 @@ int ModuleCore::update_leader_position() {
                                             .leader_member_id = ctx.member_id});
     next_commit_message_ns_ = now + ctx.leader_heartbeat_interval_ns;
     return 1;
+}
+
+/// With that, a follower applies an entry while its acknowledgement is still on its way.
+bool ModuleCore::announce_recorded(rules::Position recorded) {
+    if (recorded <= early_commit_position() || is_electing() || !outcomes.allows_early_commit() ||
+        !outcomes.awaits_marks() || !standing.is_voter() || is_learner() ||
+        !rules::is_pair_a_quorum(voters().size()))
+        return false;
+    // Under load, one witness is enough. The other follower saves work by waiting for the tick.
+    constexpr std::int64_t kLoadedLength = 4096;
+    const bool is_loaded = recorded.value() - early_commit_position().value() > kLoadedLength;
+    set_early_commit_position(recorded);
+    if (!is_loaded) broadcast_position_ = recorded;
+    confirmations.announce(recorded, is_loaded ? confirmations.best_witness() : nullptr);
+    return true;
 }
 
 /// A reader of events asks again after kEventWaitNs at the latest.

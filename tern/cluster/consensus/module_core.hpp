@@ -64,11 +64,12 @@ class ModuleCore : public ReplicaState {
     Fitness fitness{*this, standing};
     MemberConditions conditions{*this, standing, fitness};
     ServingWatch serving{*this, standing, conditions};
-    OutcomeLog outcomes{*this, standing};
     Suspicions suspicions{2 * ctx.leader_heartbeat_interval_ns};
     rules::TermState terms;  ///< set when the recovery plan is known
     ElectionMemory elections{ctx, is_single_member()};
     std::unique_ptr<MemberLinks> links;  ///< once there is a client
+    Confirmations confirmations{*this, links};
+    OutcomeLog outcomes{*this, standing, confirmations};
     Revocations revocations{*this, standing, links};
 
     // These exist from the election in which the member takes a role until the next one begins.
@@ -151,10 +152,14 @@ class ModuleCore : public ReplicaState {
     }
 
   private:
+    /// Leader: returns whether it has sent what lets a follower commit early (CON-7.12).
+    bool announce_recorded(rules::Position recorded);
+
     std::optional<ElectionCause> election_cause_;
     std::int64_t next_commit_message_ns_ = INT64_MIN;
     std::int64_t heartbeat_advanced_ns_ = INT64_MIN;
     std::int64_t readers_end_ns_ = INT64_MIN;
+    rules::Position broadcast_position_;  // the last early commit that all followers were sent
     bool has_unsent_commit_ = false;
 };
 

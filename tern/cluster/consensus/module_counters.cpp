@@ -83,12 +83,13 @@ std::string describe_difference(std::int64_t member_id, std::int64_t position) {
 std::string_view describe_outcomes(OutcomeCondition condition) {
     switch (condition) {
         case OutcomeCondition::differing:
-            return "the members' outcomes differ, and no repair can help. Check that all run the "
-                   "same build of a deterministic service";
+            return "no quorum has had the same outcomes, so responses wait until the others have "
+                   "copied one member's state. Check that all run the same build of a "
+                   "deterministic service, or declare replies_depend_on_member";
         case OutcomeCondition::unconfirmed:
-            return "no quorum has confirmed the service's latest exception or reply, so this "
-                   "member holds its responses. Start or remove the members that are down, and "
-                   "look for one whose service is behind";
+            return "no quorum has confirmed the service's latest outcomes, so this member holds "
+                   "its responses. Start or remove the members that are down, and look for one "
+                   "whose service is behind";
         case OutcomeCondition::diverged:
             return "this member's outcomes differ from those that the log records, so it answers "
                    "nobody until it has copied another member's snapshot. If that recurs, check "

@@ -183,6 +183,7 @@ void ReplicaState::on_action_appended(rules::Position end) {
 
 void ReplicaState::restore_uncommitted() {
     const auto committed = commit_position_.value();
+    early_commit_position_ = {};
     for (auto& tracker : trackers) tracker.restore_uncommitted(committed);
     // Due at once, as soon as this node leads again; snapshots are to say what those of others do.
     uncommitted_timers_.restore(committed, [&](const FiredTimer& timer) {

@@ -151,6 +151,18 @@ class ReplicaState {
     /// Raises the commit position, and lets go of what it commits.
     void advance_commit_position(rules::Position position);
 
+    /// Leader: a follower may take the log for committed up to here, if it has recorded that much.
+    [[nodiscard]] rules::Position early_commit_position() const noexcept {
+        return early_commit_position_;
+    }
+    void set_early_commit_position(rules::Position position) noexcept {
+        early_commit_position_ = position;
+    }
+    /// Leader: no member has applied the log beyond this position.
+    [[nodiscard]] rules::Position applied_limit() const noexcept {
+        return std::max(commit_position_, early_commit_position_);
+    }
+
     /// Whether entries may be appended now. In an election, the term's own entry is still to come.
     [[nodiscard]] bool may_append() const noexcept;
     /// A leader has appended an entry whose effect it must undo if the entry is lost (CON-7.10).
@@ -209,6 +221,7 @@ class ReplicaState {
     bool awaits_checkpoint_ = false;
     rules::Term term_{-1};
     rules::Position commit_position_;
+    rules::Position early_commit_position_;
     std::int64_t log_recording_id_ = -1;
     SnapshotAction snapshot_action_;
     std::int64_t snapshot_count_ = 0;

@@ -23,6 +23,12 @@ bool ServiceProxy::read_stream(const ReadStreamNotice& notice) { return send(not
 
 bool ServiceProxy::suspect(const Suspect& suspect) { return send(suspect); }
 
+bool ServiceProxy::marks(const MarksNotice& notice) {
+    constexpr std::int64_t kReservedLength = 8 * std::int64_t{1024};
+    return publication_ != nullptr && publication_->available_window() > kReservedLength &&
+           send(notice);
+}
+
 void ServiceProxy::change_reply(const ChangeReply& reply) { (void)send(reply); }
 
 bool ServiceProxy::termination_position(std::int64_t log_position, bool is_ack_required) {

@@ -12,6 +12,7 @@
 #include "tern/client/publication.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/service/read_stream.hpp"
 #include "tern/cluster/service/suspect.hpp"
 #include "tern/wire/cluster_control_messages.hpp"
@@ -33,6 +34,8 @@ class ServiceProxy {
     bool join_log(const wire::cluster::JoinLog& message);
     bool read_stream(const ReadStreamNotice& notice);
     [[nodiscard]] bool suspect(const Suspect& suspect);
+    /// It leaves room for the other messages while a service does not read.
+    [[nodiscard]] bool marks(const MarksNotice& notice);
     /// Where services are to end. Without an ack nobody waits for them.
     bool termination_position(std::int64_t log_position, bool is_ack_required = true);
     bool members_response(std::int64_t correlation_id, std::int32_t leader_member_id,

@@ -68,10 +68,14 @@ LogEntry outcome_entry(const OutcomeEntry& entry) {
                            {"version", entry.value}});
         case OutcomeEntry::Kind::backfill:
             return action({{"action", "BACKFILL"}});
+        case OutcomeEntry::Kind::undo_rule:
+            return action({{"action", "UNDO_RULE"}, {"version", entry.value}});
+        case OutcomeEntry::Kind::undone:
+            return action({{"action", "UNDONE"}, {"command", entry.value}});
         case OutcomeEntry::Kind::window_end:
             return action({{"action", "WINDOW_END"}});
         case OutcomeEntry::Kind::verdict: {
-            constexpr std::array kAgreements{"none", "decisions", "all"};
+            constexpr std::array kAgreements{"none", "decisions", "all", "chosen"};
             if (entry.detail >= kAgreements.size()) break;
             return action({{"action", "VERDICT"},
                            {"window_end", entry.value},

@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/base/resource_failure.hpp"
 #include "tern/cluster/batch_entry.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/change_flow.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/service/service_store.hpp"
 #include "tern/wire/sbe.hpp"
@@ -25,6 +27,11 @@ Message decode_logged(ConstBytes bytes) {
     if (decoded) return *decoded;
     throw MalformedEntry(fmt::format("malformed log message: {}", to_string(decoded.error())));
 }
+
+class UndoneCommand : public Error {
+  public:
+    UndoneCommand() : Error("the command has been undone") {}
+};
 
 constexpr std::string_view kNeedsStoreText =
     "the log carries the changes of a store, so the service must declare its schema and keep all "
@@ -74,11 +81,38 @@ void Applier::call(const CallbackSite& site, const Callback& callback) {
         on_termination(site);
         throw;
     } catch (const LoggedFailure&) {  // NOLINT(bugprone-empty-catch): The leader has reported it.
+    } catch (const UndoneCommand&) {
+        outcomes_->add_failure(log_position_);
     } catch (const std::exception& error) {
         on_failure(site, error);
+        is_failure_undone_ = false;
         if (site.callback != "on_role_change") outcomes_->add_failure(log_position_);
     }
+    if (outcomes_->end_entry(log_position_)) outcome_time_ = cluster_time_;
+    // A new term can have two callbacks at one position, and a role changes at any position.
+    if (log_position_ == recalled_position_ && site.callback != "on_service_version_change" &&
+        site.callback != "on_role_change")
+        on_recalled_entry();
     end_callback();
+}
+
+/// A command that stops the member neither ends nor is undone, so it counts like a crash.
+void Applier::run_undoably(FunctionRef<void()> command, bool is_harmless) {
+    if (!begin_command()) throw UndoneCommand();
+    try {
+        command();
+    } catch (const Refusal&) {
+        end_command();
+        throw;
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (const std::exception& error) {
+        if (is_resource_failure(std::current_exception())) throw;
+        is_failure_undone_ = true;
+        is_harmless ? end_command() : undo_command(error.what());
+        throw;
+    }
+    end_command();
 }
 
 void Applier::end_callback() {
@@ -208,7 +242,7 @@ void Applier::on_message(const message::SessionMessageHeader& from, ConstBytes p
             if (!planted(Fault::batch_shares_position))
                 place.set_fragmented_length(offset_of_call(calls));
             if (place.position() <= applied && !planted(Fault::batch_begun_again)) continue;
-            if (changes_ ? changes_->ends_before(place.position()) : was_callback_slow_) break;
+            if (changes_ ? changes_->ends_before(place.position()) : must_pause()) break;
             ++turn_.batched_calls;
             on_message(from, next, place);
         }
@@ -247,8 +281,10 @@ void Applier::on_session_close(const message::SessionCloseEvent& close, std::int
 void Applier::on_timer(const message::TimerEvent& timer, std::int64_t position) {
     log_position_ = position;
     cluster_time_ = timer.timestamp;
-    call_for_entry({"on_timer_event", "timer", timer.correlation_id},
-                   [&] { service_->on_timer_event(timer.correlation_id, cluster_time_); });
+    const auto fire = [&] { service_->on_timer_event(timer.correlation_id, cluster_time_); };
+    call({"on_timer_event", "timer", timer.correlation_id}, [&] {
+        interfaces_.run_timer ? interfaces_.run_timer(fire) : interfaces_.apply_entry(fire);
+    });
 }
 
 ControlledAction Applier::on_cluster_action(const message::ClusterActionRequest& action) {
@@ -302,6 +338,8 @@ void Applier::on_outcome_entry(ConstBytes entry, std::int64_t position) {
         // Before log format 4, one entry can expire a whole table.
         const CallbackWatch::Scope watched(watch_, "the expiry of keys and clients", position);
         interfaces_.tables->apply(entry, position, service_id_, service_version_);
+        if (decoded && decoded->kind == std::to_underlying(OutcomeEntry::Kind::undone))
+            on_undo_logged(decoded->value);
     } catch (const AgentTermination&) {
         throw;
     } catch (const Error& error) {

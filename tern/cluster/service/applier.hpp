@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <exception>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "tern/client/header.hpp"
@@ -41,7 +42,7 @@ class Applier : public Cluster {
 
     /// Takes the next committed entry. After `abort`, it must be offered again.
     client::ControlledAction read(ConstBytes entry, const client::Header& header) {
-        if (was_callback_slow_) return client::ControlledAction::abort;  // Ends the duty cycle.
+        if (must_pause()) return client::ControlledAction::abort;  // Ends the duty cycle.
         if (changes_ || !is_session_message(entry)) return read_event(entry, header);
         on_message(session_header_of(entry), entry.subspan(kSessionHeaderLength), header);
         return client::ControlledAction::continue_;
@@ -92,7 +93,16 @@ class Applier : public Cluster {
     virtual void on_termination(const CallbackSite& /*site*/) noexcept {}
     /// The tables have applied an entry, which may have confirmed outcomes.
     virtual void on_tables_changed() {}
+    /// The entry at `recalled_position_` has been applied.
+    virtual void on_recalled_entry() {}
     virtual void on_slow_callback() {}
+    // These surround each command that can be undone (ONC-18).
+    /// Returns false if the command has been undone, and must fail without running.
+    virtual bool begin_command() = 0;
+    virtual void end_command() noexcept {}
+    /// The command has thrown, and may have spoilt the state.
+    virtual void undo_command(std::string_view cause) = 0;
+    virtual void on_undo_logged(std::int64_t /*position*/) {}
 
     /// A host resets these when it begins to read.
     struct Turn {
@@ -106,7 +116,11 @@ class Applier : public Cluster {
     OutcomeLedger* outcomes_ = &unused_outcomes_;
     Turn turn_;
     bool was_callback_slow_ = false;
+    bool is_halted_ = false;          ///< The host reads no further entry.
+    bool is_failure_undone_ = false;  ///< It is valid during on_failure().
     std::int64_t log_position_ = kNullPosition;
+    std::int64_t recalled_position_ = 0;
+    std::optional<std::int64_t> outcome_time_;  ///< of the last entry with an outcome
     std::int64_t cluster_time_ = 0;
     std::int64_t leadership_term_id_ = kNullValue;
     TimeUnit time_unit_ = TimeUnit::milliseconds;
@@ -115,6 +129,8 @@ class Applier : public Cluster {
   private:
     friend class ChangeFlow;
 
+    [[nodiscard]] bool must_pause() const noexcept { return was_callback_slow_ || is_halted_; }
+    void run_undoably(FunctionRef<void()> command, bool is_harmless) final;
     client::ControlledAction read_event(ConstBytes entry, const client::Header& header);
     [[nodiscard]] bool begins_changes(ConstBytes entry);
     client::ControlledAction apply(ConstBytes entry, const client::Header& header);

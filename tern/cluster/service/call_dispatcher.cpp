@@ -40,6 +40,7 @@ bool CallDispatcher::are_events_full() {
     tables_.keys().expire(age_clock_ns);
     const auto decision = tables_.replies().decide(request, sender.id(), age_clock_ns, time_ns);
     if (decision.is_new_command) {
+        tables_.outcomes().touch();
         caller_ = &sender;
         client_ = request.client;
         sequence_ = request.sequence;

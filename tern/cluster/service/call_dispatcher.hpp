@@ -72,6 +72,7 @@ class CallDispatcher {
         return caller_ == nullptr ? ConstBytes{}
                                   : ConstBytes(response_).subspan(CallEnvelope::kLength);
     }
+    [[nodiscard]] bool is_in_call() const noexcept { return caller_ != nullptr; }
     /// Whether the current call is for the store instead of the service.
     [[nodiscard]] bool is_import() const noexcept { return is_import_; }
     /// A hash of the current call that is the same when its client sends it again.

@@ -161,7 +161,7 @@ void ChangeFlow::on_changes(const ChangeEntry& entry) {
     if (series_.finish(entry, store_.file())) {
         applier_.outcomes_->set_committed(applier_.log_position());
     } else {
-        applier_.outcomes_->note_other_pages(before, read_position_);
+        applier_.outcomes_->note_difference(before, read_position_);
     }
     store_.forget_pages(is_replaced);
 }

@@ -138,6 +138,9 @@ class Cluster {
     /// Until the next call with null, what the service sends or requests is only added to
     /// `effects`.
     virtual void hold_effects(HeldEffects* /*effects*/) noexcept {}
+    /// Runs a command unless it has been undone, and undoes it if it throws. With `is_harmless`,
+    /// the service has changed nothing by then.
+    virtual void run_undoably(FunctionRef<void()> command, bool /*is_harmless*/) { command(); }
 };
 
 class CallDispatcher;
@@ -156,10 +159,12 @@ struct ServiceInterfaces {
     const ServiceMetrics* metrics = nullptr;
     /// Runs the callback of a log entry other than a message, as one transaction of the store.
     std::function<void(FunctionRef<void()> callback)> transact{};
+    /// The same for a timer, which is undone if it fails.
+    std::function<void(FunctionRef<void()> callback)> run_timer{};
     std::shared_ptr<CallDispatcher> calls{};  ///< for Tern's own use, like the next
     std::shared_ptr<ServiceStore> store{};
     bool is_state_in_store = false;  ///< The service has a store, and saves nothing else.
-    bool has_events = false;  ///< It is known before on_start.
+    bool has_events = false;         ///< It is known before on_start.
     bool reads_only_store = false;   ///< It keeps nothing from one callback to the next either.
 
     void apply_entry(FunctionRef<void()> callback) const {
@@ -223,8 +228,15 @@ class ClusteredService {
     /// state. It is not called for the version with which a log begins.
     virtual void on_service_version_change(std::int32_t /*previous_version*/) {}
 
-    /// By default, an exception from the callback of a log entry fails only that entry. Return true
-    /// to stop the member instead. A lack of memory or another resource always stops it.
+    /// Return true if replies, timers or offered messages may differ between members, as with a
+    /// local time in them. Only the status of each call and the events are confirmed then.
+    [[nodiscard]] virtual bool replies_depend_on_member() const { return false; }
+    /// Return true if no command throws after it has changed the state. A failed command then needs
+    /// no restart to be undone.
+    [[nodiscard]] virtual bool throws_before_changes() const { return false; }
+    /// An exception that is not undone, such as one from a plain message, fails only its entry.
+    /// Return true to stop the member instead. A lack of memory or another resource always stops
+    /// it.
     [[nodiscard]] virtual bool stops_on_exception() const { return false; }
 
     /// It is called after on_start. A service that wraps another returns that one's result.

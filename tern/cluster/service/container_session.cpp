@@ -74,7 +74,8 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
     const auto stamp = host_.stamp();
     const bool is_held = stamp.unconfirmed != 0;
     if (is_held && !publication_->is_connected()) return client::kNotConnected;
-    const bool may_queue = std::exchange(may_queue_, false) || is_held;
+    const bool may_queue =
+        std::exchange(may_queue_, false) || (is_held && publication_->available_window() > 0);
     if (has_backlog_) {
         const auto standing = host_.backlog().catch_up(id_);
         if (standing == ResponseBacklog::Standing::dropped) return client::kNotConnected;
@@ -117,9 +118,11 @@ std::int64_t ContainerSession::obstacle() {
     const bool may_queue = std::exchange(may_queue_, false);
     const auto standing = has_backlog_ ? host_.backlog().catch_up(id_) : up_to_date;
     if (!publication_ || standing == dropped) return client::kNotConnected;
-    if (standing == up_to_date && publication_->available_window() > 0) return 0;
-    if (standing == up_to_date && !publication_->is_connected()) return client::kNotConnected;
-    return may_queue || host_.stamp().unconfirmed != 0 ? 0 : client::kBackPressured;
+    // Responses that only wait for a confirmation say nothing about the client.
+    const bool is_next = standing == up_to_date || host_.stamp().unconfirmed != 0;
+    if (is_next && publication_->available_window() > 0) return 0;
+    if (is_next && !publication_->is_connected()) return client::kNotConnected;
+    return may_queue ? 0 : client::kBackPressured;
 }
 
 bool ContainerSession::is_closing() const {

@@ -31,13 +31,15 @@ Message decode_module_message(ConstBytes bytes) {
 
 }  // namespace
 
-ModuleLink::ModuleLink(const ServiceContainerContext& context, client::Aeron& aeron)
+ModuleLink::ModuleLink(const ServiceContainerContext& context, client::Aeron& aeron,
+                       std::function<void(const MarksNotice&)> on_marks)
     : context_(context),
       aeron_(aeron),
       publication_id_(
           aeron.async_add_publication(context.control_channel, context.consensus_module_stream_id)),
       subscription_id_(
-          aeron.async_add_subscription(context.control_channel, context.service_stream_id)) {}
+          aeron.async_add_subscription(context.control_channel, context.service_stream_id)),
+      on_marks_(std::move(on_marks)) {}
 
 bool ModuleLink::open() {
     if (!publication_) publication_ = aeron_.find_publication(publication_id_);
@@ -54,7 +56,12 @@ void ModuleLink::close() noexcept {
 
 int ModuleLink::poll(ModuleRequests& requests) {
     polled_ = &requests;
-    return subscription_->poll(assembler_, 1);
+    int work = 0;
+    do {
+        has_read_marks_ = false;
+        work += subscription_->poll(assembler_, 1);
+    } while (has_read_marks_);
+    return work;
 }
 
 void ModuleLink::on_message(ConstBytes bytes, ModuleRequests& requests) {
@@ -87,6 +94,10 @@ void ModuleLink::on_message(ConstBytes bytes, ModuleRequests& requests) {
             if (const auto stream = decode_module_message<ReadStreamNotice>(bytes);
                 stream.service_id == context_.service_id)
                 requests.read_stream = stream;
+            break;
+        case MarksNotice::kId:
+            on_marks_(decode_module_message<MarksNotice>(bytes));
+            has_read_marks_ = true;
             break;
         case Suspect::kId:
             requests.suspect = decode_module_message<Suspect>(bytes);

@@ -52,7 +52,8 @@ class ModuleLink {
     /// Acks that may be waiting; the module never has more under way.
     static constexpr std::size_t kMaxQueuedAcks = 16;
 
-    ModuleLink(const ServiceContainerContext& context, client::Aeron& aeron);
+    ModuleLink(const ServiceContainerContext& context, client::Aeron& aeron,
+               std::function<void(const MarksNotice&)> on_marks);
     ~ModuleLink() { close(); }
     ModuleLink(const ModuleLink&) = delete;
     ModuleLink& operator=(const ModuleLink&) = delete;
@@ -61,8 +62,8 @@ class ModuleLink {
     [[nodiscard]] bool open();
     void close() noexcept;
 
-    /// Reads at most one message. Throws Error for a foreign schema or malformed bytes, which are
-    /// then consumed.
+    /// Reads the marks that have arrived, and at most one other message. Throws Error for a foreign
+    /// schema or malformed bytes, which are then consumed.
     int poll(ModuleRequests& requests);
 
     /// A notice is sent before the next ack.
@@ -98,6 +99,8 @@ class ModuleLink {
     std::int64_t subscription_id_ = kNullValue;
     std::unique_ptr<client::Publication> publication_;
     std::unique_ptr<client::Subscription> subscription_;
+    std::function<void(const MarksNotice&)> on_marks_;
+    bool has_read_marks_ = false;
     ModuleRequests* polled_ = nullptr;
     client::FragmentAssembler<> assembler_{
         [this](ConstBytes message, const client::Header&) { on_message(message, *polled_); }};

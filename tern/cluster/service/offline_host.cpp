@@ -206,11 +206,21 @@ class OfflineHost::Impl final : public Applier {
     void deliver(FunctionRef<void()> entry) {
         enter();
         failure_ = nullptr;
+        needs_undo_ = was_failure_undone_ = false;
         failed_site_ = {"an entry"};
         entry();
         if (failure_) std::rethrow_exception(failure_);
     }
     [[nodiscard]] const CallbackSite& failed_site() const noexcept { return failed_site_; }
+
+    [[nodiscard]] bool needs_undo() const noexcept { return needs_undo_; }
+    [[nodiscard]] bool is_failure_undone() const noexcept { return was_failure_undone_; }
+
+    /// A cluster begins to undo commands with its first call.
+    void note_message(ConstBytes message) {
+        if (options_.is_new_log && interfaces_.tables != nullptr && CallEnvelope::read(message))
+            interfaces_.tables->begin_undoing();
+    }
 
     /// Runs a callback that is not part of the log, and therefore must not send.
     template <typename Action>
@@ -310,7 +320,10 @@ class OfflineHost::Impl final : public Applier {
         if (failure_) return;
         failure_ = std::current_exception();
         failed_site_ = site;
+        was_failure_undone_ = is_failure_undone_;
     }
+    bool begin_command() override { return !options_.undone.contains(log_position_); }
+    void undo_command(std::string_view /*cause*/) override { needs_undo_ = true; }
     void on_termination(const CallbackSite& site) noexcept override { failed_site_ = site; }
     void on_error(const std::exception& error) override { on_failure({"an entry"}, error); }
 
@@ -333,6 +346,8 @@ class OfflineHost::Impl final : public Applier {
     CallbackSite failed_site_;
     Role role_ = Role::follower;
     bool is_started_ = false;
+    bool needs_undo_ = false;
+    bool was_failure_undone_ = false;
     std::string_view silent_callback_;
     /// Set while a snapshot is read or written. Returns whether there was progress.
     std::function<bool()> move_snapshot_;
@@ -391,6 +406,7 @@ void OfflineHost::deliver_message(LogPoint point, std::int64_t session_id, Const
     frame.term_offset = logbuffer::term_offset_of(point.position, 1 << kOfflineHeaderShift);
     const client::Header made_up(reinterpret_cast<const std::byte*>(&frame), 0, kOfflineHeaderShift,
                                  nullptr);
+    impl_->note_message(bytes);
     impl_->deliver([&] {
         impl_->on_message({.cluster_session_id = session_id, .timestamp = point.time}, bytes,
                           header != nullptr ? *header : made_up, point.position);
@@ -426,6 +442,10 @@ void OfflineHost::apply_entry(ConstBytes entry, const client::Header& header) {
 }
 
 const CallbackSite& OfflineHost::failed_site() const noexcept { return impl_->failed_site(); }
+
+bool OfflineHost::needs_undo() const noexcept { return impl_->needs_undo(); }
+
+bool OfflineHost::is_failure_undone() const noexcept { return impl_->is_failure_undone(); }
 
 void OfflineHost::change_role(Role role) { impl_->change_role(role); }
 

@@ -18,6 +18,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -83,6 +84,8 @@ struct OfflineHostOptions {
     /// No earlier release has applied these entries, so the service's tables and its store need not
     /// behave as one.
     bool is_new_log = false;
+    /// The positions of the commands that have been undone. They fail without running.
+    std::set<std::int64_t> undone{};
     StorePlace store{};  ///< By default, the service's store is in memory.
 };
 
@@ -128,6 +131,11 @@ class OfflineHost {
     void apply_entry(ConstBytes entry, const client::Header& header);
     /// The callback whose exception the last entry has passed on.
     [[nodiscard]] const CallbackSite& failed_site() const noexcept;
+    /// Whether a member would undo the entry that has passed on its exception. That takes a new
+    /// host, which replays the log with the entry's position among the `undone`.
+    [[nodiscard]] bool needs_undo() const noexcept;
+    /// Whether a member would go on after that exception, even if its service stops on others.
+    [[nodiscard]] bool is_failure_undone() const noexcept;
     /// Does nothing if the service already has this role.
     void change_role(Role role);
     int do_background_work(std::int64_t now_ns);

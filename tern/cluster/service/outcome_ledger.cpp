@@ -8,12 +8,11 @@
 
 namespace tern::cluster {
 
-std::int64_t OutcomeLedger::unconfirmed() const noexcept {
+std::int64_t OutcomeLedger::unconfirmed(std::int64_t position) const noexcept {
     if (has_diverged()) return INT64_MAX;
-    if (planted(Fault::failure_reported_alone)) return 0;
-    if (!confirms_replies_) return std::max(windows_.pending_failure, windows_.open_failure);
-    if (windows_.open == OutcomeDigest{}) return windows_.pending_end;
-    return std::max(windows_.decided_end, windows_.pending_end) + 1;  // inside the open window
+    if (marks_.is_alone() || planted(Fault::reply_not_confirmed)) return 0;
+    if (is_touched_) return position;
+    return last_outcome_.position > confirmed() ? last_outcome_.position : 0;
 }
 
 std::int64_t OutcomeLedger::unconfirmed_read() const noexcept {
@@ -22,8 +21,17 @@ std::int64_t OutcomeLedger::unconfirmed_read() const noexcept {
     return std::max(unconfirmed(), is_ahead ? uncommitted_end_ : 0);
 }
 
-void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
+void OutcomeLedger::begin(std::int64_t position) {
     if (!is_on() || !is_hashing_) return;
+    if (windows_.pending != OutcomeDigest{}) loaded_end_ = windows_.pending_end;
+    if (windows_.open != OutcomeDigest{}) loaded_end_ = position;
+    last_outcome_.position = loaded_end_;
+    add_mark(position, false);
+}
+
+void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
+    touch();
+    if (!is_touched_) return;
     const std::uint64_t head = bytes.size() << 8 | std::to_underlying(kind);
     windows_.open.details = mix_bytes(mix_word(windows_.open.details, head), bytes);
 }
@@ -34,35 +42,43 @@ void OutcomeLedger::add_timer(std::int64_t id, std::optional<std::int64_t> deadl
 }
 
 void OutcomeLedger::add_failure(std::int64_t position) noexcept {
-    if (is_on() && is_hashing_ && windows_.open_failure == 0) windows_.open_failure = position;
     add_status(static_cast<std::uint64_t>(position));
+    if (is_touched_ && windows_.open_failure == 0) windows_.open_failure = position;
 }
 
-void OutcomeLedger::end_window(std::int64_t position) noexcept {
+void OutcomeLedger::end_window(std::int64_t position) {
     windows_ = {.decided_end = windows_.decided_end,
                 .pending_end = position,
                 .pending_failure = windows_.open_failure,
                 .pending = windows_.open,
                 .open = {}};
+    if (is_hashing_) add_mark(position, false);
 }
 
-bool OutcomeLedger::decide(std::int64_t window_end, OutcomeDigest logged,
-                           Agreement agreement) noexcept {
+bool OutcomeLedger::decide(std::int64_t window_end, OutcomeDigest logged, Agreement agreement,
+                           std::int64_t position) {
     if (window_end == 0 || window_end != windows_.pending_end) return false;
-    const auto note = [&](OutcomeDifference& difference) {
-        if (window_end <= accepted_until_ || planted(Fault::other_outcomes_ignored)) return;
-        if (!difference) difference = {windows_.decided_end, window_end};
-        difference.last_end = window_end;
-    };
-    if (agreement != Agreement::none && logged.decisions != windows_.pending.decisions)
-        note(findings_.decisions);
-    if (agreement == Agreement::all && logged.details != windows_.pending.details)
-        note(confirms_replies_ ? findings_.decisions : findings_.details);
-    if (agreement != Agreement::all) findings_.disputed_end = window_end;
+    const bool is_binding = agreement != Agreement::none && window_end > accepted_until_ &&
+                            !planted(Fault::other_outcomes_ignored);
+    const bool has_details = compares_details_ && agreement != Agreement::decisions;
+    if (is_binding && logged.decisions != windows_.pending.decisions) {
+        note_difference(windows_.decided_end, window_end);
+    } else if (is_binding && has_details && logged.details != windows_.pending.details) {
+        note_difference(windows_.decided_end, window_end);
+        if (!findings_.details) findings_.details = {windows_.decided_end, window_end};
+        findings_.details.last_end = window_end;
+    }
+    if (agreement == Agreement::none || agreement == Agreement::chosen)
+        findings_.disputed_end = window_end;
+    if (!has_diverged() &&
+        (agreement != Agreement::chosen || planted(Fault::chosen_outcomes_confirm)))
+        agreed_end_ = window_end;
     windows_ = {.decided_end = window_end,
                 .open_failure = windows_.open_failure,
                 .pending = {},
                 .open = windows_.open};
+    marks_.forget_before(window_end);
+    if (is_hashing_) add_mark(position, false);
     return true;
 }
 

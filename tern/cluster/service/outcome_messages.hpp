@@ -17,6 +17,8 @@ namespace tern::cluster {
 /// Before a call, the leader logs the elapsed time unless it has done so within this interval.
 inline constexpr std::int64_t kElapsedStepNs = 100 * kNanosPerMilli;
 
+inline constexpr std::int64_t kUndoRuleVersion = 1;
+
 struct OutcomeEntry {
     static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kOutcomeEntry};
 
@@ -35,7 +37,10 @@ struct OutcomeEntry {
         /// The leader runs the schema scripts up to the service version `value`, and raises the
         /// version if they succeed. With a `detail` of 1, it undoes them.
         schema_change,
-        backfill,  ///< The leader runs one batch of a backfill.
+        backfill,   ///< The leader runs one batch of a backfill.
+        undo_rule,  ///< From here on, a command that fails is undone. `value` is the rule's
+                    ///< version.
+        undone,     ///< The members have undone the command that ends at the position `value`.
     };
 
     std::int64_t leadership_term_id = -1;
@@ -87,13 +92,21 @@ struct OutcomeProgress {
     OutcomeDigest pending;
     OutcomeLedger::Findings findings;
     std::int16_t has_open_outcomes = 0;
-    std::int16_t is_holding = 0;    ///< Its responses wait for a verdict.
+    std::int16_t is_holding = 0;    ///< Its responses wait for a confirmation.
     std::int16_t is_used = 0;       ///< Its tables hold clients, keys or events.
     std::uint16_t full_tables = 0;  ///< as in outage.hpp
     // A container of Tern 1.1 ends its report here.
     std::int32_t format = 0;         ///< the value of the last entry of the kind `format`
     std::int32_t newest_format = 0;  ///< the newest whose rules this container implements
     StoreProgress store{};
+    OutcomeMark latest_mark{};  ///< It has no position while the service has diverged.
+    OutcomeMark confirmed_mark{};
+    std::int64_t confirmed = 0;  ///< This and the next are as in OutcomeLedger.
+    std::int64_t first_undecided = 0;
+    std::int64_t confirmed_earlier = 0;  ///< as in RunningRecord
+    std::int64_t unlogged_undo = 0;      ///< the position of a command that needs an entry `undone`
+    std::int32_t wants_undo_rule = 0;
+    std::int32_t ignores_details = 0;
 
     bool operator==(const OutcomeProgress&) const = default;
 };
@@ -110,6 +123,44 @@ struct OutcomeReport {
         visit("serviceId", m.service_id);
         visit.data("progress", m.progress);
         visit.data("programLimits", m.program_limits);
+    }
+};
+
+/// From a follower to its leader, with its latest marks. From the leader to all, with the confirmed
+/// ones.
+struct MemberMarks {
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kMemberMarks};
+
+    std::int64_t leadership_term_id = -1;
+    /// The leader has recorded its log up to here, and forms a quorum with any one voter. Or 0.
+    std::int64_t recorded_position = 0;
+    std::int32_t member_id = -1;
+    std::uint8_t are_confirmed = 0;
+    ConstBytes marks{};  ///< an OutcomeMark for each service
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("leadershipTermId", m.leadership_term_id);
+        visit("recordedPosition", m.recorded_position);
+        visit("memberId", m.member_id);
+        visit("areConfirmed", m.are_confirmed);
+        visit.data("marks", m.marks);
+    }
+};
+
+/// The module passes those marks on to its services. Without marks, it says only what a quorum is.
+struct MarksNotice {
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kMarksNotice};
+
+    std::int32_t member_id = -1;
+    std::int32_t witnesses = 0;  ///< how many other voters make a quorum with this member
+    std::uint8_t are_confirmed = 0;
+    ConstBytes marks{};
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("memberId", m.member_id);
+        visit("witnesses", m.witnesses);
+        visit("areConfirmed", m.are_confirmed);
+        visit.data("marks", m.marks);
     }
 };
 

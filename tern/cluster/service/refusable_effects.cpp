@@ -6,7 +6,8 @@
 
 namespace tern::cluster {
 
-void RefusableEffects::apply(FunctionRef<void()> command, FunctionRef<void(ConstBytes)> emit) {
+void RefusableEffects::apply(FunctionRef<void()> command, FunctionRef<void(ConstBytes)> emit,
+                             bool is_undoable) {
     if (!held_.is_empty()) held_.clear();
     held_.make_transparent();
     is_holding_ = true;
@@ -17,7 +18,7 @@ void RefusableEffects::apply(FunctionRef<void()> command, FunctionRef<void(Const
         finish(planted(Fault::refusal_keeps_effects), emit);
         throw;
     } catch (...) {
-        finish(true, emit);
+        finish(!is_undoable, emit);
         throw;
     }
     finish(true, emit);

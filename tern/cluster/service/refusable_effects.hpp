@@ -16,9 +16,9 @@ class RefusableEffects {
   public:
     explicit RefusableEffects(Cluster& cluster) : cluster_(cluster) {}
 
-    /// Carries out the effects of `command`, also after an exception other than a Refusal. `emit`
-    /// gets its events.
-    void apply(FunctionRef<void()> command, FunctionRef<void(ConstBytes)> emit);
+    /// Carries out the effects of `command`. Unless it `is_undoable`, it also does so after an
+    /// exception other than a Refusal. `emit` gets its events.
+    void apply(FunctionRef<void()> command, FunctionRef<void(ConstBytes)> emit, bool is_undoable);
     /// Returns false if no command is running.
     [[nodiscard]] bool hold_event(ConstBytes event);
     /// The lengths of the events that the running command has emitted.

@@ -188,7 +188,8 @@ int ServiceContainer::Impl::flush_responses() {
 bool ServiceContainer::Impl::wait_for(ClientSession& waiting) {
     const auto found = sessions_.find(waiting.id());
     if (found == sessions_.end() || found->second->is_closing()) return false;
-    while (!backlog_.make_room(log_position_)) idle(0);
+    // No response to this entry can be confirmed before the entry has ended.
+    while (stamp().unconfirmed == 0 && !backlog_.make_room(log_position_)) idle(0);
     found->second->queue_next_offer();
     return true;
 }

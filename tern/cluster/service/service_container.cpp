@@ -31,7 +31,8 @@ ServiceContainer::Impl::Impl(ServiceContainerContext context, platform::Platform
     open_files();
     connect();
     install_handlers();
-    module_ = std::make_unique<ModuleLink>(context_, *aeron_);
+    module_ = std::make_unique<ModuleLink>(context_, *aeron_,
+                                           [this](const MarksNotice& notice) { on_marks(notice); });
     const memory::CounterKey key = memory::service_key(context_.cluster_id, context_.service_id);
     const std::string suffix =
         fmt::format(" - clusterId={} serviceId={}", context_.cluster_id, context_.service_id);
@@ -166,7 +167,11 @@ int ServiceContainer::Impl::do_state() {
             work += acknowledge_start();
             break;
         case State::active:
-            if (has_ticked && join_step_ == JoinStep::none) work += handle_requests();
+            if (has_ticked && join_step_ == JoinStep::none && !is_halted_) {
+                work += handle_requests();
+            } else if (join_step_ == JoinStep::none && outcomes_->is_on()) {
+                work += module_->poll(requests_);  // Marks cannot wait for a tick.
+            }
             if (state_ == State::active) work += do_active();
             break;
         case State::take_snapshot:
@@ -447,10 +452,14 @@ int ServiceContainer::Impl::do_active() {
     const int sent = reported != reported_ || module_->has_queued_acks() ? 1 : 0;
     if (module_->has_queued_acks() && !module_->flush_acks()) return 0;
     if (join_step_ != JoinStep::none) return sent + do_join();
-    const int work = log_image_ ? poll_log() : 0;
-    if (!queries_ || state_ != State::active) return sent + work;
+    const int work = log_image_ && !is_halted_ ? poll_log() : 0;
+    const int confirmed = outcomes_->is_on() ? confirm_outcomes() : 0;
+    // The leader waits for a follower's marks, also when a snapshot or a restart comes next.
+    if (work + confirmed > 0) static_cast<void>(report_outcomes());
+    if (is_halted_) return sent + work + confirmed + await_restart();
+    if (!queries_ || state_ != State::active) return sent + work + confirmed;
     // The image's position also counts padding, as a read index does.
-    return sent + work +
+    return sent + work + confirmed +
            queries_->poll(log_image_ ? log_image_->position() : read_position(), work > 0,
                           may_answer_queries());
 }

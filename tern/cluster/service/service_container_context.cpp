@@ -55,8 +55,6 @@ ServiceContainerContext ServiceContainerContext::from_properties(const Propertie
     duration("tern.cluster.service.slow.session.limit", context.slow_session_limit_ns);
     context.accepted_outcomes_position =
         properties.get_int("tern.cluster.accept.outcomes.until", 0, 0, INT64_MAX);
-    context.confirms_replies =
-        properties.get_bool("tern.cluster.confirm.replies", context.confirms_replies);
     duration("tern.cluster.store.time.limit", context.store_time_limit_ns);
     context.store_cache_length = properties.get_size(
         "tern.cluster.store.cache.size", context.store_cache_length, 64 << 10, INT64_MAX);

@@ -84,8 +84,9 @@ struct ServiceContainerContext {
     std::shared_ptr<memory::WrittenPublications> written_publications{};
     /// The service goes on although its outcomes up to this log position differ from the log's.
     std::int64_t accepted_outcomes_position = 0;
-    /// Every response waits until a quorum has computed the same outcomes.
-    bool confirms_replies = false;
+    /// Set it if a curable AgentTermination restarts the member with a new service. Failed commands
+    /// are undone that way, and this is called before each such restart.
+    std::function<void()> on_undo{};
     /// As in ConsensusModuleContext, with which it must agree.
     bool offers_calls = false;
     /// The memory for the pages of the service's store, if it has one.

@@ -7,6 +7,7 @@
 #include <array>
 #include <atomic>
 #include <optional>
+#include <set>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/applier.hpp"
@@ -17,10 +18,12 @@
 #include "tern/cluster/service/module_link.hpp"
 #include "tern/cluster/service/query_server.hpp"
 #include "tern/cluster/service/response_backlog.hpp"
+#include "tern/cluster/service/running_record.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/cluster/service/service_counters.hpp"
 #include "tern/cluster/service/service_snapshot.hpp"
 #include "tern/cluster/service/service_tables.hpp"
+#include "tern/cluster/service/undone_commands.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/distinct_error_log.hpp"
@@ -81,7 +84,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
         return is_leader() && !outcomes_->has_diverged();
     }
     [[nodiscard]] Stamp stamp() const override {
-        return {leadership_term_id_, cluster_time_, outcomes_->unconfirmed()};
+        return {leadership_term_id_, cluster_time_, outcomes_->unconfirmed(log_position_)};
     }
     bool request_close(std::int64_t session_id) override;
     ResponseBacklog& backlog() override { return backlog_; }
@@ -183,7 +186,31 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     /// Returns false while the module has no room for the report.
     bool report_outcomes();
     [[nodiscard]] OutcomeProgress progress();
-    void on_tables_changed() override { backlog_.confirm(outcomes_->confirmed()); }
+    void open_running_record();
+    void note_last_outcome();
+    void on_recalled_entry() override;
+    void on_tables_changed() override;
+    void on_marks(const MarksNotice& notice);
+    void require_witnesses() noexcept;
+    int confirm_outcomes();
+
+    // service_undo.cpp
+    [[nodiscard]] std::int64_t to_millis(std::int64_t time) const noexcept {
+        return time_unit_ == TimeUnit::milliseconds
+                   ? time
+                   : time / (kNanosPerMilli / nanos_per(time_unit_));
+    }
+    [[nodiscard]] CommandPoint current_command() const noexcept {
+        return {log_position_, to_millis(cluster_time_)};
+    }
+    bool begin_command() override;
+    void end_command() noexcept override;
+    [[nodiscard]] bool may_undo(CommandPoint command) const;
+    void remember_failure(std::string_view cause);
+    void undo_command(std::string_view cause) override;
+    void on_undo_logged(std::int64_t position) override { unlogged_undos_.erase(position); }
+    int await_restart();
+    [[nodiscard]] std::int64_t unlogged_undo() const;
 
     // service_changes.cpp
     /// It needs a new instance of the service for each leader, or a service without a cache.
@@ -310,6 +337,15 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     OutcomeProgress reported_;
     bool is_report_due_ = false;
     bool offers_changes_ = false;
+    std::size_t witnesses_ = SIZE_MAX;  // as in MarksNotice
+    std::int64_t started_ms_ = platform_.clock.epoch_ms();
+    std::optional<RunningRecord> running_;
+    bool cannot_record_ = false;
+
+    // Failed commands.
+    std::optional<UndoneCommands> undone_;
+    std::set<std::int64_t> unlogged_undos_;
+    std::int64_t restart_ns_ = 0;
 
     // Cluster state.
     SessionMap sessions_;

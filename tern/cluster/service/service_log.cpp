@@ -19,7 +19,7 @@ void ServiceContainer::Impl::on_failure(const CallbackSite& site, const std::exc
         !planted(Fault::failed_allocation_skipped)) {
         throw resource_termination(locate_error(error, site, log_position_));
     }
-    if (context_.service->stops_on_exception() && changes() == nullptr) {
+    if (context_.service->stops_on_exception() && changes() == nullptr && !is_failure_undone_) {
         throw AgentTermination(
             fmt::format("{}. {}", locate_error(error, site, log_position_).what(),
                         poison_remedy(log_position_)),
@@ -117,6 +117,7 @@ bool ServiceContainer::Impl::are_responses_open() {
 
 void ServiceContainer::Impl::set_role(Role role) {
     if (std::exchange(role_, role) == role) return;
+    require_witnesses();
     call_service({"on_role_change"}, [&] {
         within(Callback::role_change, [&] { context_.service->on_role_change(role); });
     });
@@ -137,14 +138,15 @@ int ServiceContainer::Impl::poll_log() {
             log_image_->bounded_controlled_poll(log_assembler_, limit, context_.log_fragment_limit);
         return entries + turn_.batched_calls;
     });
-    if (fragments == 0 && (log_image_->position() >= max_log_position_ ||
-                           log_image_->is_end_of_stream() || log_image_->is_closed())) {
+    if (fragments == 0 && !is_halted_ &&
+        (log_image_->position() >= max_log_position_ || log_image_->is_end_of_stream() ||
+         log_image_->is_closed())) {
         leave_log();
         return 1;
     }
     int work = fragments + (is_connecting ? aeron_->do_work() : 0);
     if (changes() != nullptr && role_ == Role::leader) work += lead_changes(*changes());
-    is_report_due_ = is_report_due_ || work > 0;
+    is_report_due_ = is_report_due_ || work > 0 || is_halted_;
     note_latency();
     return work;
 }
@@ -166,6 +168,7 @@ void ServiceContainer::Impl::leave_log() {
     log_subscription_.reset();
     close_responses();
     opening_.reset();
+    outcomes_->marks().forget_witnesses();
     set_role(Role::follower);
 }
 

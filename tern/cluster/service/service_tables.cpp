@@ -13,6 +13,8 @@ namespace tern::cluster {
 namespace {
 
 constexpr std::uint32_t kLoggedTablesVersion = 3;
+/// A snapshot lists the rule like a limit with this index.
+constexpr std::uint64_t kUndoRuleKey = 256;
 /// About 146 years. Sums of two such durations do not overflow.
 constexpr std::int64_t kLongestAgeNs = INT64_MAX / 2;
 
@@ -64,6 +66,11 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
             reader.require(entry.value >= kBoundedWorkFormat && entry.value <= kLogFormat,
                            "its log format is unknown");
             return begin_format(static_cast<std::int32_t>(entry.value));
+        case undo_rule:
+            reader.require(entry.value == kUndoRuleVersion, "its version is unknown");
+            return begin_undoing();
+        case undone:
+            return;
         case schema_change:
         case backfill:
             break;
@@ -71,11 +78,11 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
             reader.require(outcomes_.windows().pending_end == 0, "another window is pending");
             return outcomes_.end_window(position);
         case verdict:
-            reader.require(entry.detail <= std::to_underlying(Agreement::all),
+            reader.require(entry.detail <= std::to_underlying(Agreement::chosen),
                            "its kind is unknown");
             reader.bytes(static_cast<std::size_t>(service_id) * sizeof(OutcomeDigest));
             return reader.require(outcomes_.decide(entry.value, reader.value<OutcomeDigest>(),
-                                                   static_cast<Agreement>(entry.detail)),
+                                                   static_cast<Agreement>(entry.detail), position),
                                   "its window is not pending");
     }
     reader.require(false, "its kind is unknown");
@@ -208,7 +215,12 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
                 (!has_old_keys && keys_.is_full() ? full_table::kKeys : 0) |
                 (replies_.is_refusing() ? full_table::kClients : 0)),
             .format = format_,
-            .newest_format = kBoundedWorkFormat};
+            .newest_format = kBoundedWorkFormat,
+            .latest_mark = outcomes_.has_diverged() ? OutcomeMark{} : outcomes_.marks().latest(),
+            .confirmed_mark = outcomes_.marks().confirmed(),
+            .confirmed = outcomes_.confirmed(),
+            .first_undecided = outcomes_.first_undecided(),
+            .ignores_details = outcomes_.compares_details() ? 0 : 1};
 }
 
 void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {
@@ -224,8 +236,13 @@ void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {
     CallLimits limits = CallLimits::read(reader);
     while (!reader.rest().empty()) {
         const auto limit = reader.value<std::uint64_t>();
+        const auto value = reader.value<std::int64_t>();
+        if (limit == kUndoRuleKey && value == kUndoRuleVersion) {
+            begin_undoing();
+            continue;
+        }
         reader.require(limit < kLimits.size(), "a limit is unknown");
-        replaced_limits_[limit] = reader.value<std::int64_t>();
+        replaced_limits_[limit] = value;
     }
     put_in_force(limits.calls);
     events_ = EventTable(std::move(limits.events));
@@ -254,6 +271,10 @@ void ServiceTables::save(std::int32_t service_version,
             for (const auto& [limit, value] : replaced_limits_) {
                 append_packed(first, limit);
                 append_packed(first, value);
+            }
+            if (undoes_commands_) {
+                append_packed(first, kUndoRuleKey);
+                append_packed(first, kUndoRuleVersion);
             }
         }
         write(as_bytes(first));

@@ -71,6 +71,9 @@ class ServiceTables {
         events_.leave_room_beside_new_consumers();
         if (format_ >= kBoundedWorkFormat) events_.keep_overflow();
     }
+    /// From then on, a command that fails is undone (ONC-18).
+    void begin_undoing() noexcept { undoes_commands_ = true; }
+    [[nodiscard]] bool undoes_commands() const noexcept { return undoes_commands_; }
     [[nodiscard]] bool has_current_rules() const noexcept { return has_current_rules_; }
     /// Keys that were last used at or before this elapsed time may have been forgotten.
     [[nodiscard]] std::int64_t forgotten_until_ns() const noexcept {
@@ -144,6 +147,7 @@ class ServiceTables {
     std::int32_t format_ = 0;  // as in OutcomeProgress
     bool has_current_rules_ = false;
     bool is_dormant_ = false;
+    bool undoes_commands_ = false;
     SqlExecutor* store_ = nullptr;
     OutcomeLedger outcomes_;
     ReplyTable replies_;

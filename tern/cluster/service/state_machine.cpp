@@ -47,11 +47,26 @@ void StateMachine::apply_atomically(FunctionRef<void()> entry) {
     store_->apply(entry, [this](ConstBytes event) { emit(event); });
 }
 
-void StateMachine::apply_refusably(ClientSession* sender, ConstBytes message) {
-    if (!refusable_ || (store_ && store_->held_effects() != nullptr))
-        return on_message(sender, message);
-    refusable_->apply([&] { on_message(sender, message); },
-                      [this](ConstBytes event) { emit(event); });
+void StateMachine::apply_refusably(FunctionRef<void()> callback) {
+    if (!refusable_ || (store_ && store_->held_effects() != nullptr)) return callback();
+    refusable_->apply(
+        callback, [this](ConstBytes event) { emit(event); }, is_undoable_);
+}
+
+/// A store that holds the whole state undoes a command by itself.
+bool StateMachine::undoes_commands() const {
+    return calls_->tables().undoes_commands() && (!store_ || saves_state());
+}
+
+void StateMachine::apply_undoably(FunctionRef<void()> command) {
+    const ScopedValue undoable(is_undoable_, true);
+    cluster_->run_undoably(command, throws_before_changes());
+}
+
+void StateMachine::apply_timer(FunctionRef<void()> callback) {
+    if (!undoes_commands()) return store_ ? apply_atomically(callback) : callback();
+    const auto apply = [&] { apply_refusably(callback); };
+    apply_undoably([&] { store_ ? apply_atomically(apply) : apply(); });
 }
 
 void StoredStateMachine::load(ConstBytes /*record*/) {
@@ -69,6 +84,7 @@ ServiceInterfaces StateMachine::service_interfaces() {
     ServiceInterfaces interfaces{.has_calls = calls_ != nullptr, .metrics = &metrics_};
     interfaces.has_events = !event_options_.empty();
     if (calls_) interfaces.tables = &calls_->tables();
+    if (calls_) interfaces.run_timer = std::bind_front(&StateMachine::apply_timer, this);
     if (has_queries_) interfaces.query = std::bind_front(&StateMachine::on_query, this);
     if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };
     if (!store_) return interfaces;
@@ -119,6 +135,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
         calls_ = std::make_shared<CallDispatcher>(
             cluster, exactly_once_.value_or(ExactlyOnceLimits{}), event_options_);
         if (!exactly_once_) calls_->tables().make_dormant();
+        if (replies_depend_on_member()) calls_->tables().outcomes().ignore_details();
     }
     if (!schema_.empty()) {
         const std::int32_t last_step = static_cast<std::int32_t>(schema_.size()) - 1;
@@ -154,17 +171,21 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
 void StateMachine::on_session_message(ClientSession* session, std::int64_t /*timestamp*/,
                                       ConstBytes message, const client::Header& /*header*/) {
     if (calls_ && !calls_->tables().is_dormant()) {
+        const bool undoes = undoes_commands();
         const auto apply = [&](ConstBytes command) {
-            if (!store_) return apply_refusably(session, command);
-            if (calls_->is_import()) return store_->import_part(command);
-            apply_atomically([&] { apply_refusably(session, command); });
+            const auto handle = [&] { apply_refusably([&] { on_message(session, command); }); };
+            const auto transact = [&] { store_ ? apply_atomically(handle) : handle(); };
+            if (store_ && calls_->is_import()) return store_->import_part(command);
+            // A client's plain message keeps Aeron's behaviour.
+            const bool is_plain = session != nullptr && !calls_->is_in_call();
+            undoes && !is_plain ? apply_undoably(transact) : transact();
         };
         calls_->dispatch(session, message, apply,
-                         stops_on_exception() && !(store_ && store_->is_replicating()));
+                         !undoes && stops_on_exception() && !(store_ && store_->is_replicating()));
         return;
     }
     try {
-        apply_refusably(session, message);
+        apply_refusably([&] { on_message(session, message); });
     } catch (const Refusal& refusal) {
         answer(session, refusal.reply());
     }

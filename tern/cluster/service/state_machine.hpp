@@ -66,6 +66,9 @@ class StateMachine : public ClusteredService {
     /// A service that has a store and returns false here is run only by the leader.
     [[nodiscard]] virtual bool saves_state() const { return true; }
 
+    /// Whether an exception from the running callback would undo it.
+    [[nodiscard]] bool is_undoable() const noexcept { return is_undoable_; }
+
     /// Call it in the constructor to choose limits, or to serve ExactlyOnceClient in any member but
     /// a native one with this service alone. on_message() sees each of its commands once, and the
     /// last answer() to the sender is the reply. Plain clients keep working.
@@ -77,8 +80,8 @@ class StateMachine : public ClusteredService {
     void enable_events(EventOptions options = {});
     /// Call it in the constructor to use store(). `schema` has a script for each service version
     /// from 0 on, which runs once, when the log reaches that version. From the first script that is
-    /// not empty, an exception undoes all that its log entry did, apart from changes to the
-    /// service's memory. It implies enable_exactly_once().
+    /// not empty, an exception undoes all that its log entry did to the store. It implies
+    /// enable_exactly_once().
     void enable_store(std::vector<std::string> schema, SqlLimits limits = SqlLimits::ordinary);
 
     /// The service's SQL database.
@@ -113,8 +116,11 @@ class StateMachine : public ClusteredService {
 
   private:
     void apply_atomically(FunctionRef<void()> entry);
-    /// Calls on_message() so that a Refusal leaves no effects, whether or not a store holds them.
-    void apply_refusably(ClientSession* sender, ConstBytes message);
+    /// Runs a callback so that a Refusal leaves no effects, whether or not a store holds them.
+    void apply_refusably(FunctionRef<void()> callback);
+    [[nodiscard]] bool undoes_commands() const;
+    void apply_undoably(FunctionRef<void()> command);
+    void apply_timer(FunctionRef<void()> callback);
 
     Cluster* cluster_ = nullptr;
     std::shared_ptr<RefusableEffects> refusable_;  // from on_start() on
@@ -123,6 +129,7 @@ class StateMachine : public ClusteredService {
     mutable ServiceMetrics metrics_;
     bool has_queries_ = false;
     bool is_saving_ = false;
+    bool is_undoable_ = false;
     std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_
     std::vector<std::string> schema_;
     SqlLimits sql_limits_ = SqlLimits::ordinary;

@@ -111,6 +111,8 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         restarts.count = 0;
         next(result...);
     };
+    // Each of these restarts gets one command further, even without an election.
+    if (context.container) context.container->on_undo = [&restarts] { restarts.count = 0; };
     do {
         const auto node = memory::launch_once_free(
             platform, stop, [&] { return ClusteredNode::launch(context, platform); });

@@ -749,8 +749,6 @@ constexpr SettingMeaning kService[] = {
     {"tern.cluster.accept.outcomes.until",
      "Lets the service go on although its outcomes up to this log position differ from those that "
      "callers were given."},
-    {"tern.cluster.confirm.replies",
-     "If true, the service holds each response until a quorum has computed the same outcomes."},
     {"aeron.cluster.service.snapshot.threshold",
      "A snapshot of the service that takes longer than this increments a counter."},
     {"aeron.cluster.service.error.buffer.length",

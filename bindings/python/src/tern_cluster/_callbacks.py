@@ -117,6 +117,8 @@ def _set_options(table: CData, machine: StateMachine) -> list[CData]:
     table.oldest_version, table.newest_version = versions[0], versions[-1]
     table.canonical_snapshots = bool(machine.canonical_snapshots)
     table.reads_only_store = bool(machine.reads_only_store)
+    table.replies_depend_on_member = bool(machine.replies_depend_on_member)
+    table.fails_before_changes = bool(machine.raises_before_changes)
     if machine.schema and type(machine).save is StoredStateMachine.save:
         table.save = ffi.NULL
     table.continues_after_failure = not machine.stops_on_exception

@@ -172,8 +172,20 @@ class StateMachine(abc.ABC):
     save() must then not change the state, because the leader skips large snapshots.
     """
 
+    replies_depend_on_member: ClassVar[bool] = False
+    """Whether replies, timers or offered messages may differ between members.
+
+    Only the status of each call and the events are confirmed then.
+    """
+
+    raises_before_changes: ClassVar[bool] = False
+    """Whether no command raises an exception after it has changed the state.
+
+    A failed command then needs no restart to be undone.
+    """
+
     stops_on_exception: ClassVar[bool] = True
-    """Whether an exception from the callback of a log entry stops the member.
+    """Whether an exception that is not undone, such as one from a plain message, stops the member.
 
     Otherwise only that entry fails, and what it has changed stays changed. MemoryError, and an
     OSError whose errno reports an I/O error or a lack of memory, descriptors or disk space, always

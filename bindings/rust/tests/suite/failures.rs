@@ -173,13 +173,16 @@ fn run_member(place: &'static str) -> Result<bool> {
     let start = || Member::start(move || Tripwire::new(place), &flags);
     let member = start()?;
     if place.starts_with("on_") && !["on_role_change", "on_new_term"].contains(&place) {
-        let options = ClientOptions { call_timeout: PATIENCE, ..Default::default() };
-        let mut client = Client::with_options(&site.members, &options)?;
-        client.try_call("go")?;
+        // A call would be undone. With plain messages alone, every failure stops the member.
+        let connect = || PlainClient::connect(&site.members, &ClientOptions::default()).ok();
+        let mut client = wait_for("a session", || match member.wait(Duration::ZERO) {
+            Ok(false) => connect().map(Some),
+            _ => Some(None),
+        });
+        if let Some(client) = &mut client {
+            let _ = client.send("go", PATIENCE);
+        }
         return wait_for("the member to end", || {
-            if let Ok(Some(event)) = client.poll(Duration::ZERO) {
-                assert!(["on_timer", "on_session_close"].contains(&place), "received {event:?}");
-            }
             Some(member.wait(Duration::ZERO)).filter(|ended| ended != &Ok(false))
         });
     }
@@ -237,6 +240,35 @@ fn a_restart_applies_the_message_that_panicked() -> Result<()> {
     let _repaired = Member::start(move || Fragile(Some(shared.clone())), site.flags(0))?;
     Client::new(&site.members)?.call("again")?;
     assert_eq!(applied.load(Ordering::Relaxed), 2);
+    Ok(())
+}
+
+#[test]
+fn a_call_that_panics_halfway_is_undone() -> Result<()> {
+    #[derive(Default)]
+    struct Tally(u8);
+    impl StateMachine for Tally {
+        const EXACTLY_ONCE: bool = true;
+        fn on_message(&mut self, cx: &mut Context, message: &[u8]) {
+            self.0 += 1;
+            assert!(message != b"bad");
+            cx.answer(self.0.to_string());
+        }
+        fn save(&self, _version: u8) -> impl IntoIterator<Item = Vec<u8>> {
+            [vec![self.0]]
+        }
+        fn load(&mut self, record: &[u8], _version: u8) -> LoadResult {
+            self.0 = record[0];
+            Ok(())
+        }
+    }
+    let site = Site::new(1);
+    let _member = Member::start(Tally::default, site.flags(0))?;
+    let options = ClientOptions { call_timeout: PATIENCE, ..Default::default() };
+    let mut client = Client::with_options(&site.members, &options)?;
+    assert_eq!(client.call("good")?, b"1");
+    assert_error(client.call("bad"), ErrorKind::CommandFailed, &[]);
+    assert_eq!(client.call("good")?, b"2");
     Ok(())
 }
 

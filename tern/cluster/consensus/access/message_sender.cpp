@@ -31,9 +31,9 @@ bool is_own_message(ConstBytes message, const PeerIdentity& peer) {
                                msg::RequestVote, msg::Vote, msg::NewLeadershipTerm,
                                msg::CatchupPosition, msg::TerminationAck, StatusQuery, StatusReply,
                                ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation,
-                               OutcomeVote, LogRangeRequest, LogRangeReply, PageRequest, PageReply,
-                               StoreNotice, RevokedNames>(message, header->template_id,
-                                                          peer.member_id);
+                               OutcomeVote, MemberMarks, LogRangeRequest, LogRangeReply,
+                               PageRequest, PageReply, StoreNotice, RevokedNames>(
+               message, header->template_id, peer.member_id);
 }
 
 }  // namespace tern::cluster

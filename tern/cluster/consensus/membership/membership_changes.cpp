@@ -89,7 +89,7 @@ bool MembershipChanges::may_issue(const Configuration& next) const {
     std::vector<rules::ChangeReport> reports;
     for (const auto& member : core_.members) {
         const auto* listed = find_member(future, member.id);
-        const bool has_log = member.progress.is_ready_at(core_.commit_position());
+        const bool has_log = member.progress.is_ready_at(core_.applied_limit());
         reports.push_back({.is_voter = !member.is_learner,
                            .will_be_voter = listed != nullptr && !listed->is_learner,
                            .has_configuration = condition_of(member).has_configuration ||

@@ -101,7 +101,7 @@ std::int32_t OutcomeLog::common_format(std::int32_t presumed) const {
 
 bool OutcomeLog::raise_format(std::int64_t timestamp) {
     const std::int32_t next = common_format();
-    if (next < kBoundedWorkFormat || next <= format()) return true;
+    if (next < kBoundedWorkFormat || next <= format()) return begin_undoing(timestamp);
     if (!replica_.log_publisher.append_fence(timestamp, next) ||
         !append(OutcomeEntry::Kind::format, {.value = next}, timestamp))
         return false;
@@ -109,6 +109,26 @@ bool OutcomeLog::raise_format(std::int64_t timestamp) {
     term_.wants_snapshot = next == kChangesFormat && replica_.reports.is_logged();
     replica_.notify(fmt::format(
         "the log has format {} from here on, which earlier releases cannot read", next));
+    return begin_undoing(timestamp);
+}
+
+bool OutcomeLog::begin_undoing(std::int64_t timestamp) {
+    if (format() != kBoundedWorkFormat || term_.has_begun_undoing ||
+        !replica_.reports.any(&OutcomeProgress::wants_undo_rule))
+        return true;
+    term_.has_begun_undoing =
+        append(OutcomeEntry::Kind::undo_rule, {.value = kUndoRuleVersion}, timestamp).has_value();
+    return term_.has_begun_undoing;
+}
+
+/// The entry is for offline replays. The snapshot keeps the next restart short.
+bool OutcomeLog::log_undone_command() {
+    const std::int64_t position = replica_.reports.unlogged_undo();
+    if (position == 0 || position == term_.undone_position ||
+        !append(OutcomeEntry::Kind::undone, {.value = position}))
+        return false;
+    term_.undone_position = position;
+    term_.wants_snapshot = true;
     return true;
 }
 
@@ -144,9 +164,8 @@ void OutcomeLog::on_vote(const OutcomeVote& vote) {
         vote.digests.size() != replica_.reports.vote().digests.size())
         return;
     Vote& stored = term_.votes[vote.member_id];
-    stored = {vote,
-              {{}, vote.pending_failure, vote.member_id == replica_.ctx.member_id},
-              replica_.now_ns()};
+    stored = {
+        vote, {{}, vote.confirmed, vote.member_id == replica_.ctx.member_id}, replica_.now_ns()};
     stored.fields.digests = {};
     for (std::size_t at = 0; at < vote.digests.size(); at += sizeof(OutcomeDigest))
         stored.witness.digests.push_back(load<OutcomeDigest>(vote.digests.data() + at));
@@ -158,8 +177,11 @@ int OutcomeLog::poll(bool is_stopping) {
     if (std::exchange(seen_revision_, reports.revision()) != reports.revision()) {
         OutcomeVote own = reports.vote();
         own.member_id = replica_.ctx.member_id;
+        own.is_holding = 0;
         on_vote(own);
     }
+    if (std::exchange(was_stalled_, confirmations_.is_stalled()) != confirmations_.is_stalled())
+        has_news_ = true;
     if (!std::exchange(has_news_, false) || !reports.are_complete()) return 0;
     // Plain messages and timers can emit events and run SQL before any call arrives.
     const bool wants_changes =
@@ -179,6 +201,7 @@ int OutcomeLog::poll(bool is_stopping) {
     if (!reports.has_program_limits() && !term_.has_logged_program_limits &&
         have_all_voters_same_limits() && log_program_limits(replica_.cluster_time()))
         replica_.notify("every voter's program has the new limits, which are now in force");
+    if (log_undone_command()) return 1;
     const std::int64_t pending = pending_end();
     return (pending == 0 ? end_window(is_stopping) : judge(pending)) ? 1 : 0;
 }
@@ -210,17 +233,20 @@ bool OutcomeLog::is_settled() const {
 
 bool OutcomeLog::end_window(bool is_stopping) {
     bool has_outcomes = false;
-    bool is_awaited = false;
+    bool is_awaited = confirmations_.is_stalled();
     for (const auto& [id, vote] : term_.votes) {
         if (vote.fields.decided_end != replica_.reports.vote().decided_end ||
             vote.fields.has_diverged != 0)
             continue;
         has_outcomes = has_outcomes || vote.fields.has_open_outcomes != 0;
-        is_awaited = is_awaited || vote.fields.is_holding != 0;
+        // A failure is logged at once, because a corrected program would not repeat it.
+        is_awaited =
+            is_awaited || vote.fields.is_holding != 0 || vote.fields.open_failure != kNoFailure;
     }
     const std::int64_t now_ns = replica_.now_ns();
     if (has_outcomes && !term_.open_since_ns) term_.open_since_ns = now_ns;
-    const bool is_due = is_awaited || now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
+    const bool is_due = (is_awaited && has_outcomes) ||
+                        now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
                         (is_stopping && !is_settled());
     const auto position = is_due ? append(OutcomeEntry::Kind::window_end) : std::nullopt;
     if (!position) return false;
@@ -233,9 +259,10 @@ bool OutcomeLog::end_window(bool is_stopping) {
 bool OutcomeLog::judge(std::int64_t window_end) {
     if (window_end == term_.judged_end) return false;
     term_.window_end = window_end;
-    Hearing hearing{
-        .quorum = rules::quorum_of(replica_.voters().size()),
-        .is_leader_sound = replica_.reports.vote().has_diverged == 0 && !replica_.is_learner()};
+    Hearing hearing{.quorum = planted(Fault::leader_outcomes_trusted)
+                                  ? 1
+                                  : rules::quorum_of(replica_.voters().size()),
+                    .compares_details = !replica_.reports.any(&OutcomeProgress::ignores_details)};
     std::vector<Witness> witnesses;
     for (const ClusterMember& member : replica_.voters()) {
         const auto vote = term_.votes.find(member.id);
@@ -248,12 +275,15 @@ bool OutcomeLog::judge(std::int64_t window_end) {
             witnesses.push_back(vote->second.witness);
     }
     const std::int64_t now_ns = replica_.now_ns();
-    if (witnesses.size() >= hearing.quorum && !term_.split_since_ns) term_.split_since_ns = now_ns;
+    if (witnesses.size() >= std::min(hearing.quorum, hearing.sound_voters) && !term_.split_since_ns)
+        term_.split_since_ns = now_ns;
     const std::int64_t waited_ns = now_ns - term_.split_since_ns.value_or(now_ns);
-    hearing.are_details_overdue = waited_ns >= replica_.ctx.leader_heartbeat_interval_ns;
-    hearing.are_votes_overdue = waited_ns >= replica_.ctx.leader_heartbeat_timeout_ns;
-    const auto verdict = reach_verdict(witnesses, hearing);
+    hearing.have_marks_arrived = waited_ns >= replica_.ctx.leader_heartbeat_interval_ns;
+    auto verdict = reach_verdict(witnesses, hearing);
     if (!verdict) return false;
+    // Tern 1.1 may have to read this log, and cannot read a choice.
+    if (verdict->agreement == Agreement::chosen && format() < kBoundedWorkFormat)
+        verdict->agreement = hearing.compares_details ? Agreement::all : Agreement::decisions;
     const bool is_last_entry = replica_.log_publisher.position() == window_end;
     const auto position = append(OutcomeEntry::Kind::verdict,
                                  {.value = window_end,
@@ -276,6 +306,9 @@ bool OutcomeLog::take_snapshot_request() {
                now_ns - vote.arrival_ns < replica_.ctx.leader_heartbeat_timeout_ns &&
                vote.fields.wanted_snapshot > replica_.latest_snapshot_position();
     };
+    // That must not last long while all responses wait for the repair.
+    if (confirmations_.is_stalled())
+        term_.next_snapshot_ns = std::min(term_.next_snapshot_ns, now_ns + kNanosPerSecond);
     if (now_ns < term_.next_snapshot_ns || std::ranges::none_of(term_.votes, wants_one))
         return false;
     term_.next_snapshot_ns = now_ns + term_.snapshot_delay.next(now_ns);

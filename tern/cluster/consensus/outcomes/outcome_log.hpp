@@ -10,6 +10,7 @@
 
 #include "tern/base/retry_delay.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/consensus/outcomes/confirmations.hpp"
 #include "tern/cluster/consensus/peers/member_standing.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/control/request.hpp"
@@ -22,8 +23,9 @@ class OutcomeLog {
     /// A window ends this long after its first outcome, or at once if responses wait for it.
     static constexpr std::int64_t kWindowNs = kNanosPerSecond;
 
-    OutcomeLog(ReplicaState& replica, const MemberStanding& standing)
-        : replica_(replica), standing_(standing) {}
+    OutcomeLog(ReplicaState& replica, const MemberStanding& standing,
+               const Confirmations& confirmations)
+        : replica_(replica), standing_(standing), confirmations_(confirmations) {}
 
     /// This member has begun to lead. The functions below are for that time.
     void begin_term();
@@ -33,6 +35,14 @@ class OutcomeLog {
     }
     /// Whether format 5 is in force at the end of the log.
     [[nodiscard]] bool logs_changes() const noexcept { return format() >= kChangesFormat; }
+    /// Whether responses are likely to wait for the followers to apply the latest entries.
+    [[nodiscard]] bool awaits_marks() const {
+        return is_logged() && !logs_changes() &&
+               (replica_.reports.vote().is_holding != 0 ||
+                replica_.now_ns() - kElapsedStepNs < term_.next_elapsed_ns);
+    }
+    /// Whether every member has a release that can commit early.
+    [[nodiscard]] bool allows_early_commit() const { return format() >= kBoundedWorkFormat; }
     /// Whether commands should wait for format 5, because every member would run them before it.
     [[nodiscard]] bool awaits_changes_format() const {
         return !logs_changes() && is_new() && find_obstacle().empty() &&
@@ -68,8 +78,8 @@ class OutcomeLog {
     [[nodiscard]] bool is_settled() const;
     /// The end of the window that awaits its verdict, or 0.
     [[nodiscard]] std::int64_t pending_end() const;
-    /// Returns true when it is time to take a snapshot for format 5, or for a member that repairs
-    /// itself.
+    /// Returns true when it is time to take a snapshot for format 5, after an undone command, or
+    /// for a member that repairs itself.
     [[nodiscard]] bool take_snapshot_request();
     [[nodiscard]] ChangeAnswer set_limit(const ControlRequest& request);
 
@@ -84,6 +94,8 @@ class OutcomeLog {
         bool has_begun_format = false;
         std::int32_t format = 0;  // the latest that this term has begun
         bool wants_snapshot = false;
+        bool has_begun_undoing = false;
+        std::int64_t undone_position = 0;
         std::int64_t backfill_position = 0;
         std::int64_t backfill_ns = 0;
         bool has_logged_program_limits = false;
@@ -115,6 +127,8 @@ class OutcomeLog {
     [[nodiscard]] bool begin_format(std::int64_t timestamp);
     /// Begins the newest format if that is due. Returns false under back pressure.
     [[nodiscard]] bool raise_format(std::int64_t timestamp);
+    [[nodiscard]] bool begin_undoing(std::int64_t timestamp);
+    bool log_undone_command();
     [[nodiscard]] bool log_program_limits(std::int64_t timestamp);
     [[nodiscard]] bool have_all_voters_same_limits() const;
     bool end_window(bool is_stopping);
@@ -124,9 +138,11 @@ class OutcomeLog {
 
     ReplicaState& replica_;
     const MemberStanding& standing_;
+    const Confirmations& confirmations_;
     Term term_;
     std::int64_t seen_revision_ = 0;
     bool has_news_ = false;
+    bool was_stalled_ = false;
 };
 
 }  // namespace tern::cluster

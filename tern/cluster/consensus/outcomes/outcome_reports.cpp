@@ -54,9 +54,18 @@ void OutcomeReports::combine() {
              .limits_digest = vote_.limits_digest,
              .digests = std::as_bytes(std::span(digests_))};
     findings_ = {};
+    confirmed_ = 0;
+    certain_until_ = INT64_MAX;
     for (std::size_t id = 0; id < services_.size(); ++id) {
         const OutcomeProgress& progress = services_[id].progress;
         digests_[id] = progress.pending;
+        latest_marks_[id] = progress.latest_mark;
+        confirmed_marks_[id] = progress.confirmed_mark;
+        confirmed_ += progress.confirmed / std::ssize(services_);
+        vote_.confirmed +=
+            std::max(progress.confirmed, progress.confirmed_earlier) / std::ssize(services_);
+        if (progress.first_undecided != 0)
+            certain_until_ = std::min(certain_until_, progress.first_undecided - 1);
         vote_.decided_end = std::min(vote_.decided_end, progress.decided_end);
         if (progress.pending_end != vote_.pending_end) vote_.pending_end = 0;
         if (progress.pending_failure != 0)
@@ -65,12 +74,19 @@ void OutcomeReports::combine() {
         if (progress.is_holding != 0) vote_.is_holding = 1;
         if (progress.open_failure != 0)
             vote_.open_failure = std::min(vote_.open_failure, progress.open_failure);
-        if (progress.findings.decisions) vote_.has_diverged = 1;
-        merge_difference(findings_.decisions, progress.findings.decisions);
+        if (progress.findings.outcomes) vote_.has_diverged = 1;
+        merge_difference(findings_.outcomes, progress.findings.outcomes);
         merge_difference(findings_.details, progress.findings.details);
         findings_.disputed_end = std::max(findings_.disputed_end, progress.findings.disputed_end);
     }
-    if (vote_.first_failure() != kNoFailure) have_shown_failure_ = true;
+    if (vote_.pending_end == 0) vote_.confirmed = 0;  // Otherwise every call would change the vote.
+}
+
+std::int64_t OutcomeReports::unlogged_undo() const {
+    for (const Service& service : services_) {
+        if (service.progress.unlogged_undo != 0) return service.progress.unlogged_undo;
+    }
+    return 0;
 }
 
 /// Each service decides on a call by itself, and only one of them responds.
@@ -117,9 +133,6 @@ std::int32_t OutcomeReports::newest_format() const {
     return std::max(newest, kPreviousLogFormat);
 }
 
-bool OutcomeReports::is_used() const {
-    return std::ranges::any_of(services_,
-                               [](const Service& each) { return each.progress.is_used != 0; });
-}
+bool OutcomeReports::is_used() const { return any(&OutcomeProgress::is_used); }
 
 }  // namespace tern::cluster

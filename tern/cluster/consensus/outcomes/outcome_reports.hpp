@@ -2,6 +2,7 @@
 // does no I/O. Spec: chapter 54 ONC-11.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,7 +15,10 @@ namespace tern::cluster {
 class OutcomeReports {
   public:
     explicit OutcomeReports(std::int32_t service_count)
-        : services_(static_cast<std::size_t>(service_count)), digests_(services_.size()) {}
+        : services_(static_cast<std::size_t>(service_count)),
+          digests_(services_.size()),
+          latest_marks_(services_.size()),
+          confirmed_marks_(services_.size()) {}
 
     /// Returns false if the report is malformed or comes from an unknown service.
     [[nodiscard]] bool on_report(const OutcomeReport& report);
@@ -25,8 +29,6 @@ class OutcomeReports {
     [[nodiscard]] std::string find_conflict() const;
     /// Whether all services understand log format 2. The functions below it require that.
     [[nodiscard]] bool are_complete() const noexcept { return !program_limits_.empty(); }
-    /// Whether a report since the start has had an exception without a verdict.
-    [[nodiscard]] bool have_shown_failure() const noexcept { return have_shown_failure_; }
     /// Whether log format 2 is in force for all services.
     [[nodiscard]] bool is_logged() const noexcept { return vote_.decided_end != 0; }
 
@@ -48,6 +50,22 @@ class OutcomeReports {
     /// It lacks the member's id and the wanted snapshot, and is valid until the next report.
     [[nodiscard]] const OutcomeVote& vote() const noexcept { return vote_; }
     [[nodiscard]] const OutcomeLedger::Findings& findings() const noexcept { return findings_; }
+    [[nodiscard]] const std::vector<OutcomeMark>& latest_marks() const { return latest_marks_; }
+    [[nodiscard]] const std::vector<OutcomeMark>& confirmed_marks() const {
+        return confirmed_marks_;
+    }
+    /// How far the services' outcomes are confirmed, on average.
+    [[nodiscard]] std::int64_t confirmed() const noexcept { return confirmed_; }
+    /// Up to this position, no outcome of this member's can still turn out to be wrong.
+    [[nodiscard]] std::int64_t certain_until() const noexcept { return certain_until_; }
+    /// Whether any service has a value other than 0 there.
+    template <typename Field>
+    [[nodiscard]] bool any(Field OutcomeProgress::*field) const {
+        return std::ranges::any_of(services_,
+                                   [&](const Service& each) { return each.progress.*field != 0; });
+    }
+    /// The position of a command that needs an entry `undone`, or 0.
+    [[nodiscard]] std::int64_t unlogged_undo() const;
 
   private:
     struct Service {
@@ -59,11 +77,14 @@ class OutcomeReports {
 
     std::vector<Service> services_;
     std::vector<OutcomeDigest> digests_;
+    std::vector<OutcomeMark> latest_marks_;
+    std::vector<OutcomeMark> confirmed_marks_;
     std::string program_limits_;
     OutcomeVote vote_;
     OutcomeLedger::Findings findings_;
     std::int64_t revision_ = 0;
-    bool have_shown_failure_ = false;
+    std::int64_t confirmed_ = 0;
+    std::int64_t certain_until_ = INT64_MAX;
 };
 
 }  // namespace tern::cluster

@@ -35,10 +35,10 @@ TEST(SeveralServices, VoteOnlyWhenAllHaveReachedTheEndOfTheWindow) {
     progress.pending_end = 960;
     ASSERT_TRUE(report_to(reports, 0, {}, progress));
     EXPECT_EQ(reports.vote().pending_end, 0);
-    progress.pending_failure = 480;
+    progress.first_undecided = 480;
     ASSERT_TRUE(report_to(reports, 1, {}, progress));
     EXPECT_EQ(reports.vote().pending_end, 960);
-    EXPECT_EQ(reports.vote().first_failure(), 480);
+    EXPECT_EQ(reports.certain_until(), 479);
     EXPECT_FALSE(report_to(reports, 2, {}));
 }
 

@@ -24,18 +24,15 @@ struct OutcomeVote {
     std::int64_t limits_digest = 0;  ///< of its programs' limits
     /// It repairs itself, and needs a snapshot at or after this position. Otherwise it is 0.
     std::int64_t wanted_snapshot = 0;
-    std::int64_t pending_failure = kNoFailure;  ///< the position of the window's first exception
+    /// The positions of each window's first exception.
+    std::int64_t pending_failure = kNoFailure;
     std::int64_t open_failure = kNoFailure;
     std::int32_t member_id = -1;
     std::uint8_t has_diverged = 0;
     std::uint8_t has_open_outcomes = 0;
     std::uint8_t is_holding = 0;  ///< Its responses wait for a verdict.
+    std::int64_t confirmed = 0;   ///< how far it has ever known its outcomes to be confirmed
     ConstBytes digests{};         ///< each service's OutcomeDigest of the pending window
-
-    /// The position of the first exception that has no verdict yet.
-    [[nodiscard]] std::int64_t first_failure() const {
-        return std::min(pending_failure, open_failure);
-    }
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("decidedEnd", m.decided_end);
@@ -48,6 +45,8 @@ struct OutcomeVote {
         visit("hasDiverged", m.has_diverged);
         visit("hasOpenOutcomes", m.has_open_outcomes);
         visit("isHolding", m.is_holding);
+        constexpr std::uint16_t kSinceVersion = 1;  // Tern 1.1 does not send it.
+        visit("confirmed", m.confirmed, kSinceVersion);
         visit.data("digests", m.digests);
     }
 };
@@ -55,7 +54,7 @@ struct OutcomeVote {
 /// What one voter has computed for the pending window.
 struct Witness {
     std::vector<OutcomeDigest> digests;
-    std::int64_t first_failure = kNoFailure;
+    std::int64_t confirmed = 0;
     bool is_leader = false;
 };
 
@@ -63,9 +62,9 @@ struct Hearing {
     /// The voters that have not diverged. A diverged one neither votes nor counts.
     std::size_t sound_voters = 0;
     std::size_t quorum = 0;  ///< of all voters
-    bool is_leader_sound = true;
-    bool are_details_overdue = false;  ///< The missing votes no longer delay agreed decisions.
-    bool are_votes_overdue = false;    ///< Nor do they delay a verdict against an exception.
+    bool compares_details = true;
+    /// A quorum has voted so long ago that no mark can still be on its way.
+    bool have_marks_arrived = false;
 };
 
 struct Verdict {

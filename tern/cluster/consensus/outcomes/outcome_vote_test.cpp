@@ -2,66 +2,49 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
+
 #include <string>
 
 namespace tern::cluster {
 namespace {
 
-Witness witness(std::uint64_t decisions, std::uint64_t details = 0,
-                std::int64_t first_failure = kNoFailure) {
-    return {{{decisions, details}}, first_failure};
+Witness witness(std::uint64_t decisions, std::uint64_t details = 0, std::int64_t confirmed = 0) {
+    return {{{decisions, details}}, confirmed};
 }
 
-/// The first witness leads. Returns the index of the one that the log follows, and how far.
-std::string verdict_on(std::vector<Witness> witnesses, Hearing hearing = {3, 2}) {
-    witnesses.front().is_leader = hearing.is_leader_sound;
+constexpr Hearing kThree{.sound_voters = 3, .quorum = 2, .have_marks_arrived = true};
+
+/// The first witness leads. Returns the index of the one that the log follows, and why.
+std::string verdict_on(std::vector<Witness> witnesses, Hearing hearing = kThree) {
+    witnesses.front().is_leader = true;
     const auto verdict = reach_verdict(witnesses, hearing);
     if (!verdict) return "wait";
-    if (verdict->agreement == Agreement::none) return "none";
+    constexpr std::array kNames{" none", " decisions", " all", " chosen"};
     return std::to_string(verdict->witness - witnesses.data()) +
-           (verdict->agreement == Agreement::all ? " all" : " decisions");
+           kNames.at(static_cast<std::size_t>(verdict->agreement));
 }
 
-constexpr Hearing kOverdue{
-    .sound_voters = 3, .quorum = 2, .are_details_overdue = true, .are_votes_overdue = true};
-
 TEST(OutcomeVerdicts, FollowAQuorumWhetherOrNotItHasTheLeader) {
-    EXPECT_EQ(verdict_on({witness(1)}, kOverdue), "wait");
+    EXPECT_EQ(verdict_on({witness(1)}), "wait");
     EXPECT_EQ(verdict_on({witness(1), witness(1)}), "0 all");
     EXPECT_EQ(verdict_on({witness(2), witness(1), witness(1)}), "1 all");
     EXPECT_EQ(verdict_on({witness(1, 9), witness(1), witness(1)}), "1 all");
-    EXPECT_EQ(verdict_on({witness(1, 0, 64), witness(1, 0, 64)}), "0 all");
 }
 
-TEST(OutcomeVerdicts, WaitOnlyBrieflyForDetails) {
+TEST(OutcomeVerdicts, IgnoreDetailsOnlyIfTheServiceSaysSo) {
     EXPECT_EQ(verdict_on({witness(1, 8), witness(1, 9)}), "wait");
-    EXPECT_EQ(verdict_on({witness(1, 8), witness(1, 9)}, kOverdue), "0 decisions");
-    EXPECT_EQ(verdict_on({witness(1, 7), witness(1, 8), witness(1, 9)}), "0 decisions");
+    EXPECT_EQ(verdict_on({witness(1, 8), witness(1, 9)}, {3, 2, false}), "0 decisions");
 }
 
-TEST(OutcomeVerdicts, KeepWhatTheLeaderHasAcknowledged) {
-    EXPECT_EQ(verdict_on({witness(1), witness(2, 0, 64), witness(2, 0, 64)}), "0 decisions");
-    EXPECT_EQ(verdict_on({witness(1, 0, 96), witness(2, 0, 64), witness(2, 0, 64)}), "0 decisions");
-    const std::vector followers{witness(2, 0, 64), witness(2, 0, 64)};
-    EXPECT_FALSE(reach_verdict(followers, kOverdue));
-    EXPECT_TRUE(
-        reach_verdict(followers, {.sound_voters = 2, .quorum = 2, .is_leader_sound = false}));
+TEST(OutcomeVerdicts, ChooseTheLatestConfirmationWhenAllDiffer) {
+    EXPECT_EQ(verdict_on({witness(1), witness(2), witness(3)}), "0 chosen");
+    EXPECT_EQ(verdict_on({witness(1), witness(2, 0, 96), witness(3, 0, 64)}), "1 chosen");
+    EXPECT_EQ(verdict_on({witness(1), witness(2), witness(3)}, {3, 2}), "wait");
 }
 
-TEST(OutcomeVerdicts, DoNotCountAnExceptionWithoutAQuorum) {
-    EXPECT_EQ(verdict_on({witness(2, 0, 64), witness(1)}), "wait");
-    EXPECT_EQ(verdict_on({witness(2, 0, 64), witness(1)}, kOverdue), "1 decisions");
-    EXPECT_EQ(verdict_on({witness(2, 0, 64), witness(3, 0, 96)}, kOverdue), "wait");
-    EXPECT_EQ(verdict_on({witness(2, 0, 64), witness(3, 0, 96), witness(1)}), "2 decisions");
-}
-
-TEST(OutcomeVerdicts, BlameNobodyWhenAllDiffer) {
-    EXPECT_EQ(verdict_on({witness(1), witness(2)}, kOverdue), "wait");
-    EXPECT_EQ(verdict_on({witness(1), witness(2), witness(3)}), "none");
-}
-
-TEST(OutcomeVerdicts, NeedNoVoteFromADivergedMember) {
-    EXPECT_EQ(verdict_on({witness(1, 0, 64)}, {.sound_voters = 1, .quorum = 2}), "0 all");
+TEST(OutcomeVerdicts, ConfirmNothingWithoutAQuorumOfSoundVoters) {
+    EXPECT_EQ(verdict_on({witness(1)}, {.sound_voters = 1, .quorum = 2}), "0 chosen");
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
 #include "tern/cluster/consensus/outcomes/outcome_watch.hpp"
-#include "tern/cluster/consensus/condition/peer_condition.hpp"
 
 #include <fmt/format.h>
 
@@ -9,7 +8,6 @@
 namespace tern::cluster {
 namespace {
 
-/// The leader waits for one heartbeat timeout before it decides without the missing votes.
 constexpr std::int64_t kTimeoutsToConfirm = 2;
 
 std::string describe_window(const OutcomeDifference& difference) {
@@ -18,13 +16,6 @@ std::string describe_window(const OutcomeDifference& difference) {
 }
 
 }  // namespace
-
-/// A member that joined with an empty directory has no log before its installed snapshot.
-void OutcomeWatch::on_started(std::int64_t log_start, std::int64_t log_end) {
-    const std::int64_t installed = standing_.state().installed_position;
-    was_repaired_ = log_start < installed && installed == replica_.latest_snapshot_position();
-    log_end_at_start_ = log_end;
-}
 
 int OutcomeWatch::poll() {
     const OutcomeReports& reports = replica_.reports;
@@ -35,26 +26,21 @@ int OutcomeWatch::poll() {
     return send_vote();
 }
 
-/// Other decisions always take a member out of service. Other details do so only for one repair,
-/// and only while the cluster can spare the member, because some programs' replies always differ.
 void OutcomeWatch::review() {
-    const auto& [decisions, details, disputed_end] = replica_.reports.findings();
-    if (decisions) stop_if_alone(decisions);
-    const bool is_diverged = decisions || (details && !was_repaired_ && can_step_aside());
+    const OutcomeLedger::Findings& findings = replica_.reports.findings();
+    if (findings.outcomes) stop_if_alone(findings);
     // A fixed position lets the repair finish although new windows keep differing.
     std::int64_t position = standing_.repair_position();
-    if (position == 0 || replica_.is_electing())
-        position = std::max(decisions.last_end, details.last_end);
-    standing_.set_outcomes(decisions ? OtherOutcomes::decisions
-                           : details ? OtherOutcomes::details
-                                     : OtherOutcomes::none,
-                           is_diverged ? position : 0);
-    const bool is_overdue = is_verdict_overdue();
-    const bool do_members_differ = details || disputed_end == decided_end_;
-    announce(is_diverged         ? OutcomeCondition::diverged
-             : is_overdue        ? OutcomeCondition::unconfirmed
-             : do_members_differ ? OutcomeCondition::differing
-                                 : OutcomeCondition::agreed);
+    if (position == 0 || replica_.is_electing()) position = findings.outcomes.last_end;
+    standing_.set_outcomes(findings.outcomes ? OtherOutcomes::decisions : OtherOutcomes::none,
+                           findings.outcomes ? position : 0);
+    const bool is_overdue = is_confirmation_overdue();
+    const bool is_disputed = findings.disputed_end == replica_.reports.vote().decided_end &&
+                             replica_.reports.vote().is_holding != 0;
+    announce(findings.outcomes ? OutcomeCondition::diverged
+             : is_overdue      ? OutcomeCondition::unconfirmed
+             : is_disputed     ? OutcomeCondition::differing
+                               : OutcomeCondition::agreed);
 }
 
 bool OutcomeWatch::is_fresh(const Peer& peer) const {
@@ -62,26 +48,7 @@ bool OutcomeWatch::is_fresh(const Peer& peer) const {
            replica_.now_ns() - peer.status->asked_ns < replica_.ctx.leader_heartbeat_timeout_ns;
 }
 
-/// If several members differ, the one with the lowest id goes first.
-bool OutcomeWatch::can_step_aside() const {
-    std::size_t serving = 0;
-    bool has_source = false;
-    for (const Peer& peer : standing_.peers().all()) {
-        if (!is_fresh(peer)) continue;
-        const PeerStatus& status = *peer.status;
-        const auto condition = condition_of(status);
-        has_source = has_source || condition.may(rules::Permission::vouch);
-        const bool is_or_will_be_sound =
-            !condition.has(rules::flaw::kDiverged) ||
-            (status.other_outcomes == OtherOutcomes::details && peer.id > replica_.ctx.member_id);
-        if (!peer.is_learner && status.testimony.standing == rules::Standing::voter &&
-            is_or_will_be_sound)
-            ++serving;
-    }
-    return has_source && serving >= standing_.peers().quorum();
-}
-
-void OutcomeWatch::stop_if_alone(const OutcomeDifference& difference) const {
+void OutcomeWatch::stop_if_alone(const OutcomeLedger::Findings& findings) const {
     const auto has_diverged = [&](const Peer& peer) {
         return peer.is_learner ||
                (is_fresh(peer) && peer.status->other_outcomes == OtherOutcomes::decisions);
@@ -91,14 +58,18 @@ void OutcomeWatch::stop_if_alone(const OutcomeDifference& difference) const {
         "this program computes other outcomes than callers were given {}, and no voter has the "
         "recorded state. Nothing was changed. Either start the previous program, run `tern "
         "cluster-tool DIR snapshot` and start this one again, or accept the new outcomes: start "
-        "with -Dtern.cluster.accept.outcomes.until={} and take a snapshot",
-        describe_window(difference),
-        std::max(log_end_at_start_, replica_.commit_position().value())));
+        "with -Dtern.cluster.accept.outcomes.until={} and take a snapshot{}",
+        describe_window(findings.outcomes),
+        std::max(log_end_at_start_, replica_.commit_position().value()),
+        findings.details == findings.outcomes
+            ? ". If its replies are meant to vary, declare replies_depend_on_member instead"
+            : ""));
 }
 
-bool OutcomeWatch::is_verdict_overdue() {
+bool OutcomeWatch::is_confirmation_overdue() {
     const OutcomeVote& vote = replica_.reports.vote();
-    const bool has_advanced = std::exchange(decided_end_, vote.decided_end) != vote.decided_end;
+    const bool has_advanced =
+        std::exchange(confirmed_, replica_.reports.confirmed()) != replica_.reports.confirmed();
     if (has_advanced || !replica_.may_apply() || replica_.is_electing() || vote.is_holding == 0)
         confirmed_ns_ = replica_.now_ns();
     return replica_.now_ns() - confirmed_ns_ >
@@ -118,18 +89,18 @@ void OutcomeWatch::announce(OutcomeCondition condition) {
     if (condition == OutcomeCondition::agreed ||
         (std::exchange(announced_, announced_ | bit) & bit) != 0)
         return;
-    const auto& [decisions, details, disputed_end] = replica_.reports.findings();
+    const auto& [outcomes, details, disputed_end] = replica_.reports.findings();
     std::string where;
-    if (decisions) {
+    if (outcomes && outcomes.end == details.end) {
+        where = "A reply, a timer or an offered message differs " + describe_window(outcomes);
+    } else if (outcomes) {
         where =
-            "The status of a call, an exception or an event differs " + describe_window(decisions);
-    } else if (details) {
-        where = "A reply, a timer or an offered message differs " + describe_window(details);
+            "The status of a call, an exception or an event differs " + describe_window(outcomes);
     } else if (condition == OutcomeCondition::differing) {
         where =
             fmt::format("No quorum agrees on the window that ends at position {}", disputed_end);
     } else {
-        where = fmt::format("The last verdict reaches to position {}", decided_end_);
+        where = fmt::format("They are confirmed up to position {}", confirmed_);
     }
     replica_.errors.event(fmt::format("{}. {}", describe_outcomes(condition), where),
                           Severity::error);
@@ -141,6 +112,7 @@ int OutcomeWatch::send_vote() {
     if (leader == nullptr || leader->id == replica_.ctx.member_id) return 0;
     OutcomeVote vote = replica_.reports.vote();
     vote.member_id = replica_.ctx.member_id;
+    vote.is_holding = confirmations_.is_stalled() ? 1 : 0;
     if (standing_.repair_position() > 0 && !replica_.is_electing()) {
         vote.wanted_snapshot =
             std::max(standing_.repair_position(), replica_.latest_snapshot_position());

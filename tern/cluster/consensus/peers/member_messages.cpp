@@ -44,7 +44,8 @@ void MemberMessages::on_message(ConstBytes message) {
         return;
     }
     if (header->template_id != msg::AppendPosition::kId.id &&
-        header->template_id != msg::CommitPosition::kId.id)
+        header->template_id != msg::CommitPosition::kId.id &&
+        header->template_id != MemberMarks::kId.id)
         core_.platform.clock.note_activity();
     switch (header->template_id) {
         case msg::CanvassPosition::kId:
@@ -75,6 +76,8 @@ void MemberMessages::on_message(ConstBytes message) {
             return decode_and_handle<LogRangeReply>(message);
         case OutcomeVote::kId:
             return decode_and_handle<OutcomeVote>(message);
+        case MemberMarks::kId:
+            return decode_and_handle<MemberMarks>(message);
         case msg::TerminationAck::kId:
             return decode_and_handle<msg::TerminationAck>(message);
         default:
@@ -191,6 +194,14 @@ void MemberMessages::handle(const msg::CommitPosition& message) {
     } else {
         on_leader_heartbeat(message.leader_member_id, term, rules::Position(message.log_position));
     }
+}
+
+void MemberMessages::handle(const MemberMarks& message, rules::ConfigurationId configuration) {
+    core_.confirmations.on_marks(message);
+    if (follower_ && election_ == nullptr && message.member_id == core_.leader_id() &&
+        rules::Term(message.leadership_term_id) == core_.term() &&
+        rules::is_counted(configuration, core_.standing.configuration().id))
+        follower_->on_leader_recorded(rules::Position(message.recorded_position));
 }
 
 void MemberMessages::handle(const msg::CatchupPosition& message) {

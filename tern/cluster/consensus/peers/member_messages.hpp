@@ -60,6 +60,7 @@ class MemberMessages {
     void handle(const OutcomeVote& message) {
         if (message.member_id != core_.ctx.member_id) core_.outcomes.on_vote(message);
     }
+    void handle(const MemberMarks& message, rules::ConfigurationId configuration);
     void on_leader_heartbeat(std::int32_t leader_id, rules::Term term, rules::Position committed);
     void join_search(const ClusterMember& searching);
 

@@ -392,7 +392,6 @@ void MemberStanding::on_installed(std::int64_t position) {
     change([&](MemberState& state) {
         state.pending = PendingInstall::none;
         state.installed_position = position;
-        state.confirmed_position = position;  // Its source would not have offered it otherwise.
         state.is_diverged = false;
     });
 }
@@ -402,10 +401,6 @@ void MemberStanding::set_agreeing(std::int64_t position) {
         state.is_diverged = false;
         state.agrees_since = position;
     });
-}
-
-void MemberStanding::set_confirmed(std::int64_t position) {
-    change([&](MemberState& state) { state.confirmed_position = position; });
 }
 
 void MemberStanding::set_diverged(bool is_diverged) {

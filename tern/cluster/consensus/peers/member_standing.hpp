@@ -88,8 +88,6 @@ class MemberStanding {
     void set_diverged(bool is_diverged);  ///< Durable.
     /// Ends the divergence durably, because its snapshot at this position agrees with a quorum.
     void set_agreeing(std::int64_t position);
-    /// Records durably that a quorum has confirmed the exceptions in the snapshot at this position.
-    void set_confirmed(std::int64_t position);
     /// It is not stored, because each start finds the difference again in the log.
     void set_outcomes(OtherOutcomes other, std::int64_t repair_position);
     /// recording.log has the term of this member's leader. Durable at the log's sync level.

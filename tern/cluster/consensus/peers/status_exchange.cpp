@@ -8,19 +8,24 @@
 #include "tern/archive/checksum.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/retention/retention_plan.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/store/checkpoint/store_directory.hpp"
 
 namespace tern::cluster {
 namespace {
 
-/// A snapshot may hold the effects of an exception that only this member has had, so it is not
-/// offered before the verdict (ONC-11). Returns the latest one, an earlier one if allowed, or none.
+/// A snapshot may hold an outcome that only this member has had, so it is not offered before that
+/// is confirmed or decided (ONC-11). Returns the latest one, an earlier one if allowed, or none.
 std::vector<RecordingLogEntry> confirmed_snapshot(ModuleCore& core, bool may_be_earlier) {
-    auto limit = core.reports.vote().first_failure() - 1;
-    if (const auto stored = core.standing.state().confirmed_position;
-        stored > limit && core.files.lists_snapshot(stored))
-        limit = stored;
+    auto limit = core.reports.certain_until();
+    // Where the log before it is gone, nothing else can bring a peer far enough for a verdict.
+    const auto start = core.log_extent.listed_start();
+    if (limit != INT64_MAX && start > 0 && !planted(Fault::oldest_snapshot_withheld)) {
+        auto positions = snapshot_positions(core.files.recording_log(), core.ctx.service_count);
+        std::erase_if(positions, [&](std::int64_t position) { return position < start; });
+        if (!positions.empty()) limit = std::max(limit, positions.back());
+    }
     auto entries = core.files.recording_log().snapshots_before(may_be_earlier ? limit : INT64_MAX,
                                                                core.ctx.service_count);
     if (!entries.empty() && entries.front().log_position > limit) entries.clear();

@@ -3,28 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <utility>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/boot_id.hpp"
 #include "tern/cluster/consensus/peers/term_history.hpp"
 
 namespace tern::cluster {
 namespace {
 
-constexpr const char* kBootIdPath = "/proc/sys/kernel/random/boot_id";
 constexpr std::int64_t kFinalSyncTimeoutNs = 2 * kNanosPerSecond;
-
-/// Without a boot id, a power failure cannot be distinguished from a crash of the process.
-std::string read_boot_id(platform::Storage& storage) {
-    if (!storage.exists(kBootIdPath)) return "unknown";
-    std::array<char, MemberState::kMaxBootIdLength> text{};
-    const auto length = storage.open(kBootIdPath, platform::Access::read_only)
-                            ->read_at(0, std::as_writable_bytes(std::span(text)));
-    return {text.data(), length};
-}
 
 /// Operators of Aeron shorten recording.log to the terms from a snapshot on.
 bool lacks_only_old_terms(const RecordingLog& log, StoredTerms found) {

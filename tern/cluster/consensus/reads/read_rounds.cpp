@@ -19,7 +19,8 @@ std::optional<rules::ReadVote> ReadRounds::vote_on(rules::ReadView asker) const 
                 .is_voter = replica_.is_learner() ? planted(Fault::learner_confirms_read)
                                                   : standing_.is_voter(),
                 .is_leader = is_leader,
-                .committed = base && committed > *base ? std::optional(committed) : std::nullopt});
+                .committed = base && committed > *base ? std::optional(replica_.applied_limit())
+                                                       : std::nullopt});
 }
 
 /// Usually it asks only the members that have made the last quorum. A retry asks all, and so does
@@ -28,6 +29,7 @@ bool ReadRounds::try_begin() {
     const std::int64_t now_ns = replica_.now_ns();
     const bool is_same_view = view_ == own_view();
     if (round_ && is_same_view) {
+        if (round_->read_index()) return false;
         if (now_ns - begin_ns_ < timeout_ns_) {
             replica_.platform.clock.wake_by(begin_ns_ + timeout_ns_);
             return false;
@@ -60,7 +62,9 @@ bool ReadRounds::try_begin() {
 
 std::optional<rules::Position> ReadRounds::take_result() {
     const auto index = round_ ? round_->read_index() : std::nullopt;
-    if (!index) return std::nullopt;
+    // A service would wait for ever for entries that the next leader truncates.
+    if (!index || *index > std::max(replica_.commit_position(), terms_.notified_commit_position()))
+        return std::nullopt;
     timeout_ns_ = std::clamp(4 * (replica_.now_ns() - begin_ns_), kMinTimeoutNs, kMaxTimeoutNs);
     last_success_ = std::exchange(round_, std::nullopt);
     if (replica_.role() == Role::leader) leader_time_ = replica_.cluster_time();

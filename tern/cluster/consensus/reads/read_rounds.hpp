@@ -9,6 +9,7 @@
 #include "tern/cluster/consensus/reads/round_messages.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/rules/read_round.hpp"
+#include "tern/cluster/consensus/rules/term_state.hpp"
 
 namespace tern::cluster {
 
@@ -19,8 +20,8 @@ class ReadRounds {
     static constexpr std::int64_t kMaxTimeoutNs = kNanosPerSecond;
 
     ReadRounds(const ReplicaState& replica, const MemberStanding& standing,
-               const std::unique_ptr<MemberLinks>& links)
-        : replica_(replica), standing_(standing), links_(links) {}
+               const rules::TermState& terms, const std::unique_ptr<MemberLinks>& links)
+        : replica_(replica), standing_(standing), terms_(terms), links_(links) {}
 
     /// Begins a round unless one is in flight and can still succeed. Returns whether it has.
     [[nodiscard]] bool try_begin();
@@ -42,6 +43,7 @@ class ReadRounds {
 
     const ReplicaState& replica_;
     const MemberStanding& standing_;
+    const rules::TermState& terms_;
     const std::unique_ptr<MemberLinks>& links_;
     std::uint64_t number_ = 0;
     std::int64_t count_ = 0;

@@ -179,7 +179,8 @@ std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
         (member.is_learner ? takers : voters).push_back(member.id);
     }
     const bool has_quorum = voters.size() >= quorum_threshold(replica_.voters().size());
-    if (!replica_.ctx.is_snapshot_on_follower)
+    // If all followers saved at once, none would confirm the leader's outcomes.
+    if (!replica_.ctx.is_snapshot_on_follower && !replica_.reports.is_logged())
         return has_quorum ? std::optional(kAllFollowers) : std::nullopt;
     if (has_quorum || planted(Fault::busy_member_counted_as_spare)) {
         takers.insert(takers.end(), voters.begin(), voters.end());
@@ -187,7 +188,11 @@ std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
     std::erase_if(takers, [&](std::int32_t id) {
         return !can_be_taker(id) || !conditions_.of(id).may(rules::Permission::supply);
     });
-    return takers.empty() ? std::nullopt : std::optional(takers[failures_ % takers.size()]);
+    const auto turn = replica_.ctx.is_snapshot_on_follower
+                          ? 0
+                          : static_cast<std::size_t>(replica_.snapshot_count());
+    return takers.empty() ? std::nullopt
+                          : std::optional(takers[(failures_ + turn) % takers.size()]);
 }
 
 void AutomaticSnapshots::delegate(std::int32_t taker_id, const ClusterNow& now) {

@@ -59,7 +59,7 @@ void Retention::begin_round() {
                               : std::min(scrubber_.digest().position, stores_.verified_position());
     // A peer that lacks the deleted log needs the snapshot, so that must be one that can be
     // offered.
-    const auto confirmed = replica_.reports.vote().first_failure() - 1;
+    const auto confirmed = replica_.reports.certain_until();
     auto keep_from = oldest_to_keep(
         positions, {.count = static_cast<std::size_t>(replica_.ctx.retained_snapshots),
                     .verified_position = std::min(verified, confirmed),
@@ -68,8 +68,6 @@ void Retention::begin_round() {
                     .shared_position = shared_snapshot_position()});
     if (is_short)
         keep_from = std::max(keep_from, next_to_keep(positions, deleted_up_to_, verified));
-    if (const auto base = std::max(keep_from.value_or(0), deleted_up_to_); base <= confirmed)
-        remember_confirmation(base);
     if (!keep_from || *keep_from <= deleted_up_to_ || !may_purge()) return;
     if (!planted(Fault::scrub_blocks_deletion)) scrubber_.skip_before(*keep_from);
     const auto keep_log_from = planted(Fault::log_purged_beyond_snapshot)
@@ -78,15 +76,6 @@ void Retention::begin_round() {
     round_.emplace(*replica_.archive, replica_.files.recording_log(),
                    DeletionRound::Spec{replica_.log_recording_id(), *keep_from, keep_log_from,
                                        obsolete_recordings, is_short});
-}
-
-/// The verdict on an exception can follow the snapshot in the log. After a restart, the member
-/// replays that far only with a quorum, which may need the very peer that waits for the snapshot.
-void Retention::remember_confirmation(std::int64_t position) {
-    if (planted(Fault::confirmation_forgotten)) return;
-    const auto& reports = replica_.reports;
-    if (position > 0 && reports.have_shown_failure() && !reports.findings().decisions)
-        standing_.set_confirmed(position);
 }
 
 std::int64_t Retention::slowest_peer_position() const {

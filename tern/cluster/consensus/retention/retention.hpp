@@ -40,7 +40,6 @@ class Retention {
 
   private:
     void begin_round();
-    void remember_confirmation(std::int64_t position);
     [[nodiscard]] std::int64_t slowest_peer_position() const;
     [[nodiscard]] std::int64_t shared_snapshot_position() const;
     [[nodiscard]] bool may_purge() const;

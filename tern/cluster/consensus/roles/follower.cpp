@@ -36,8 +36,24 @@ rules::Position Follower::reachable_position() const {
                     std::min(core_.terms.notified_commit_position(), recorded_position_));
 }
 
+void Follower::on_leader_recorded(rules::Position position) {
+    if (position <= leader_recorded_) return;
+    leader_recorded_ = position;
+    leader_recorded_ns_ = core_.now_ns();
+}
+
+/// An older announcement may come from a leader that has lost its disk since.
+void Follower::commit_early() {
+    const auto committed = std::min(leader_recorded_, recorded_position_);
+    if (committed > core_.terms.notified_commit_position() && core_.standing.is_voter() &&
+        !core_.is_learner() &&
+        core_.now_ns() - leader_recorded_ns_ < core_.ctx.leader_heartbeat_interval_ns)
+        core_.terms.on_commit_position(committed);
+}
+
 int Follower::work() {
     recorded_position_ = core_.append_position().value_or(recorded_position_);
+    commit_early();
     const int applied = apply();
     if (core_.state() == ModuleState::snapshot) {
         is_behind_for_snapshot_ = core_.snapshot_action().is_delegated;

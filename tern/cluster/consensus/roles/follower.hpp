@@ -30,6 +30,8 @@ class Follower final : public CommitSource {
     /// Sends the next report at once. If the leader has died, its host then reports a closed port.
     void probe_leader() { reported_position_ = rules::Position(kNullPosition); }
     void on_leader_heard() { leader_heard_ns_ = core_.now_ns(); }
+    /// The leader has recorded its log up to here, and needs only one voter for a quorum.
+    void on_leader_recorded(rules::Position position);
     [[nodiscard]] std::int64_t leader_silence_ns() const {
         return core_.now_ns() - leader_heard_ns_;
     }
@@ -48,12 +50,15 @@ class Follower final : public CommitSource {
   private:
     [[nodiscard]] bool suspects_leader();
     [[nodiscard]] std::string evidence_against_leader();
+    void commit_early();
     void look_for_end();
     void check_live_log();
 
     ModuleCore& core_;
     LogConsumer consumer_;
     rules::Position recorded_position_;  // It outlives the recording.
+    rules::Position leader_recorded_;
+    std::int64_t leader_recorded_ns_ = 0;
     std::int64_t leader_heard_ns_ = 0;
     rules::Position checked_commit_;
     std::int64_t committing_ns_ = 0;  // when the leader last committed, or had nothing to commit

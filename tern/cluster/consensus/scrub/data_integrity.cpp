@@ -222,8 +222,8 @@ SnapshotDigest DataIntegrity::own_digest() {
     const bool is_installed =
         digest.position > 0 && digest.position == standing_.state().installed_position;
     if (!is_installed && !replica_.may_be_copy(digest.position)) own_digest_ = digest;
-    return own_digest_.position < replica_.reports.vote().first_failure() ? own_digest_
-                                                                          : SnapshotDigest{};
+    return own_digest_.position <= replica_.reports.certain_until() ? own_digest_
+                                                                    : SnapshotDigest{};
 }
 
 void DataIntegrity::judge(bool is_outvoted) {
