@@ -26,6 +26,7 @@ UNSHARE = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"
         ("data6-9d15cce6", "stored_due_keys"),
         ("data7-aba8e0c9", "stored_changes"),
         ("data8-43ec8f1c", "stored_guards"),
+        ("data9-8ba5f994", "stored_undone"),
     ],
 )
 def test_a_stored_cluster_keeps_every_value(name, check, tmp_path):
