@@ -27,6 +27,7 @@ class CallerEcho final : public tern::cluster::StateMachine {
             std::this_thread::sleep_for(std::chrono::milliseconds(10));
     }
 
+    [[nodiscard]] bool throws_before_changes() const override { return true; }
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes command) override {
         if (tern::as_text(command) == "throw" ||
             (tern::as_text(command) == "change" && std::filesystem::exists("changed")))

@@ -116,7 +116,7 @@ class VerdictTest(unittest.TestCase):
 
         for commands, cause in [
             ([b"hold"], "service_stalled"),
-            ([b"hold followers", b"throw"], "unconfirmed"),
+            ([b"hold followers"], "unconfirmed"),
         ]:
             with self.holding(members[0].port, *commands):
                 expect(cause)

@@ -21,7 +21,9 @@ struct Sent {
 
 class KilledArchive : public ArchiveWorld, public ::testing::WithParamInterface<int> {
   protected:
-    KilledArchive() : ArchiveWorld(static_cast<std::uint64_t>(GetParam())) {}
+    KilledArchive() : ArchiveWorld(static_cast<std::uint64_t>(GetParam())) {
+        context_.file_sync_level = context_.catalog_file_sync_level = 0;  // A kill needs no sync.
+    }
 
     static void TearDownTestSuite() {
         EXPECT_GT(acknowledged_in_all_, 100 * kTermLength) << "the load was none";
