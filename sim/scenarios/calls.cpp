@@ -73,6 +73,7 @@ struct CallHistory {
     std::uint32_t bug_ppm = needs_restarts ? kBugInDeploymentPpm : kBugPpm;
     std::set<CommandId> with_bug{};  ///< The first program has a bug that makes these fail.
     std::int64_t unfinished_with_bug = 0;
+    std::map<CommandId, std::int64_t> failure_positions{};
 };
 
 /// Its state identifies all commands so far and their outcomes, and it replies with that state.
@@ -121,6 +122,11 @@ class TicketService final : public cluster::StateMachine {
   private:
     [[noreturn]] void fail(CommandId id, const char* cause) {
         history_.checker.failed_somewhere(id);
+        const std::int64_t position = cluster().log_position();
+        // A crashing command that ran again would keep the members restarting until the timeout.
+        if (history_.with_bug.contains(id) &&
+            history_.failure_positions.try_emplace(id, position).first->second != position)
+            history_.run.violation("a command that has failed is run again at another position");
         if (!history_.needs_restarts || !is_undoable()) throw Error(cause);
         if (id.number % 3 == 0 && history_.with_bug.contains(id))
             throw AgentTermination::curable("the member must restart: its service has crashed");
