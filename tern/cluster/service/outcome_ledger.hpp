@@ -1,5 +1,5 @@
-// Hashes what a service's log entries produce, one window of the log at a time, and knows how much
-// of that a quorum has confirmed. It does no I/O. Spec: chapter 54 ONC-11 and ONC-17.
+// Hashes what a service's log entries produce, one window of the log at a time, and tracks which
+// outcomes a quorum has confirmed. It does no I/O. Spec: chapter 54 ONC-11 and ONC-17.
 //
 // A window is open while entries arrive, pending from its WindowEnd entry on, and decided by its
 // Verdict entry. At most one window is pending.
@@ -145,7 +145,7 @@ class OutcomeLedger {
     OutcomeMarks marks_;
     OutcomeMark last_outcome_;
     std::int64_t loaded_end_ = 0;  // A snapshot does not say where its outcomes were.
-    std::int64_t agreed_end_ = 0;  // of the last window whose verdict confirms it
+    std::int64_t agreed_end_ = 0;  // The last window that a verdict has confirmed ends here.
     std::int64_t accepted_until_ = 0;
     bool compares_details_ = true;
     bool is_hashing_ = true;

@@ -37,7 +37,7 @@ using UndoneCauses = std::map<CommandPoint, std::string>;
 
 class UndoneCommands {
   public:
-    /// Of the commands before `start_position`, it keeps only the latest.
+    /// It keeps only the latest 1,000 commands that precede `start_position`.
     UndoneCommands(platform::Storage& storage, std::string directory, std::int32_t service_id,
                    std::int64_t start_position);
 
