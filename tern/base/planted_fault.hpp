@@ -415,6 +415,7 @@
     X(probe_reaches_plain_service, "cluster", "a refused call changes a service's state")          \
     X(query_time_stands, "cluster", "a query sees the time of the last entry")                     \
     X(format_begun_early, "cluster", "a member cannot read the log during an upgrade")             \
+    X(new_cluster_keeps_old_format, "cluster", "a new cluster cannot undo its first commands")     \
     X(java_service_left_without_log, "driver", "a stopped replay takes a slow service's log away") \
     X(replication_misses_sync, "driver", "a replication ends without the signal SYNC")             \
     X(auto_stop_ends_other_sessions, "archive", "one session's end stops another's recording")     \

@@ -42,6 +42,8 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
     if (!is_logged() && CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe &&
         (!replica_.ctx.offers_calls || planted(Fault::probe_before_calls_begin)))
         return true;
+    // A new cluster's first command must not run before the format in which it can be undone.
+    if (awaits(kBoundedWorkFormat) && common_format() < kBoundedWorkFormat) return false;
     if (!is_logged()) return !find_obstacle().empty() || begin_format(timestamp);
     return append_elapsed(now_ns, timestamp);
 }
@@ -75,17 +77,25 @@ bool OutcomeLog::begin_format(std::int64_t timestamp) {
         return false;
     term_.has_begun_format = true;
     term_.elapsed_at_ns = replica_.now_ns();
-    term_.next_elapsed_ns = term_.elapsed_at_ns + kElapsedStepNs;
     replica_.notify("the log records limits and outcomes from here on");
-    return raise_format(timestamp);
+    if (!raise_format(timestamp)) return false;
+    if (!awaits(kBoundedWorkFormat)) term_.next_elapsed_ns = term_.elapsed_at_ns + kElapsedStepNs;
+    return true;
 }
 
 /// Every member must have said that it is ready, because one that is down may still run the
-/// previous release. A new cluster with a store waits only briefly for a silent member.
+/// previous release. A new cluster waits only briefly for a silent member.
 std::int32_t OutcomeLog::common_format() const {
     const std::int64_t wait_ns = kFreshVoteIntervals * replica_.ctx.leader_heartbeat_interval_ns;
     const bool has_waited = replica_.now_ns() - term_.begun_ns >= wait_ns;
-    return has_waited && awaits_changes_format() ? kChangesFormat : common_format(0);
+    const bool presumes = has_waited && is_new() && find_obstacle().empty() &&
+                          !planted(Fault::new_cluster_keeps_old_format);
+    return common_format(presumes ? kLogFormat : 0);
+}
+
+bool OutcomeLog::awaits(std::int32_t wanted) const {
+    return format() < wanted && is_new() && find_obstacle().empty() &&
+           common_format(kLogFormat) >= wanted && !planted(Fault::new_cluster_keeps_old_format);
 }
 
 std::int32_t OutcomeLog::common_format(std::int32_t presumed) const {
@@ -186,7 +196,9 @@ int OutcomeLog::poll(bool is_stopping) {
     // Plain messages and timers can emit events and run SQL before any call arrives.
     const bool wants_changes =
         !logs_changes() && common_format() >= kChangesFormat && replica_.may_append();
-    if (wants_changes && is_logged()) return raise_format(replica_.cluster_time()) ? 1 : 0;
+    const bool wants_undoing = awaits(kBoundedWorkFormat) && common_format() >= kBoundedWorkFormat;
+    if ((wants_changes || (wants_undoing && replica_.may_append())) && is_logged())
+        return raise_format(replica_.cluster_time()) ? 1 : 0;
     if (!is_logged())
         return (reports.has_events() || wants_changes) && find_obstacle().empty() &&
                        begin_format(replica_.cluster_time())

@@ -44,10 +44,7 @@ class OutcomeLog {
     /// Whether every member has a release that can commit early.
     [[nodiscard]] bool allows_early_commit() const { return format() >= kBoundedWorkFormat; }
     /// Whether commands should wait for format 5, because every member would run them before it.
-    [[nodiscard]] bool awaits_changes_format() const {
-        return !logs_changes() && is_new() && find_obstacle().empty() &&
-               common_format(kChangesFormat) >= kChangesFormat;
-    }
+    [[nodiscard]] bool awaits_changes_format() const { return awaits(kChangesFormat); }
     /// Whether every entry has its changes in the log, if it needs any.
     [[nodiscard]] bool is_covered() const noexcept {
         return !logs_changes() || replica_.changes.covers(replica_.log_publisher);
@@ -118,6 +115,8 @@ class OutcomeLog {
     }
     /// Whether no client has made a call yet, so that no rolling upgrade depends on this log.
     [[nodiscard]] bool is_new() const { return !replica_.reports.is_used(); }
+    /// Whether this is a new cluster that will begin the format unless a silent member objects.
+    [[nodiscard]] bool awaits(std::int32_t wanted) const;
     /// The newest format that every member lets the leader begin.
     [[nodiscard]] std::int32_t common_format() const;
     /// The same, if a member whose services have not reported allows `presumed`.
