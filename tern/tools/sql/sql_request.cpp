@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
-#include <deque>
+#include <iterator>
+#include <list>
 
 #include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/store/statement_text.hpp"
@@ -33,7 +35,7 @@ std::string bytes_from_hex(std::string_view hex) {
 }
 
 /// The result refers to `value`, or to a new element of `blobs`.
-cluster::SqlParameter sql_from_json(const nlohmann::json& value, std::deque<std::string>& blobs) {
+cluster::SqlParameter sql_from_json(const nlohmann::json& value, std::list<std::string>& blobs) {
     if (value.is_null()) return nullptr;
     if (value.is_boolean()) return value.get<bool>();
     if (value.is_string()) return std::string_view(value.get_ref<const std::string&>());
@@ -46,25 +48,42 @@ cluster::SqlParameter sql_from_json(const nlohmann::json& value, std::deque<std:
     throw SqlError(R"(an argument must be null, a boolean, a number, a string or {"hex": "..."})");
 }
 
+/// Appends what to_line() would return. It spares the common values a JSON tree and a serializer.
 struct JsonFromSql {
-    nlohmann::ordered_json operator()(const auto& value) const { return value; }
-    nlohmann::ordered_json operator()(double real) const {
-        if (std::isinf(real)) return real > 0 ? "Inf" : "-Inf";
-        return real;
+    std::string& json;
+
+    void operator()(std::nullptr_t) const { json += "null"; }
+    void operator()(std::int64_t integer) const { json += fmt::format_int(integer).c_str(); }
+    void operator()(double real) const {
+        json += !std::isinf(real) ? to_line(real) : to_line(real > 0 ? "Inf" : "-Inf");
     }
-    nlohmann::ordered_json operator()(const cluster::SqlValue::Blob& blob) const {
-        return {{"hex", fmt::format("{:02x}", fmt::join(blob, ""))}};
+    void operator()(const std::string& text) const {
+        const auto is_plain = [](char each) {
+            return each >= ' ' && each <= '~' && each != '"' && each != '\\';
+        };
+        std::ranges::all_of(text, is_plain) ? json.append(1, '"').append(text).append(1, '"')
+                                            : json.append(to_line(text));
+    }
+    void operator()(const cluster::SqlValue::Blob& blob) const {
+        fmt::format_to(std::back_inserter(json), R"({{"hex":"{:02x}"}})", fmt::join(blob, ""));
+    }
+    void operator()(const cluster::SqlValue& value) const { std::visit(*this, value.value()); }
+    template <typename Item>
+    void operator()(const std::vector<Item>& items) const {
+        json += '[';
+        for (const Item& item : items) {
+            if (&item != items.data()) json += ',';
+            (*this)(item);
+        }
+        json += ']';
     }
 };
 
-std::string describe_sql_result(const cluster::SqlResult& result) {
-    auto rows = nlohmann::ordered_json::array();
-    for (const cluster::SqlRow& row : result) {
-        auto& values = rows.emplace_back(nlohmann::ordered_json::array());
-        for (const auto& value : row) values.push_back(std::visit(JsonFromSql{}, value.value()));
-    }
-    return to_line(
-        {{"columns", *result.columns}, {"rows", std::move(rows)}, {"changes", result.changes}});
+void append_sql_result(std::string& json, const cluster::SqlResult& result) {
+    JsonFromSql{json += R"({"columns":)"}(*result.columns);
+    JsonFromSql{json += R"(,"rows":)"}(result.rows);
+    JsonFromSql{json += R"(,"changes":)"}(result.changes);
+    json += '}';
 }
 
 /// The JSON library would round such an integer to a real number. The JSON must be valid.
@@ -75,13 +94,14 @@ void refuse_long_integers(std::string_view json) {
             while (*++next != '"') next += *next == '\\' ? 1 : 0;
             continue;
         }
+        if (*next != '-' && (*next < '0' || *next > '9')) continue;
         const std::string_view rest(next, end);
         const std::string_view number = rest.substr(0, rest.find_first_not_of("0123456789+-.eE"));
         std::int64_t ignored = 0;
         if (number.find_first_of(".eE") == std::string_view::npos &&
             std::from_chars(next, end, ignored).ec == std::errc::result_out_of_range)
             throw SqlError("an integer must fit in 64 bits with a sign. Send it as a string");
-        if (!number.empty()) next += number.size() - 1;
+        next += number.size() - 1;
     }
 }
 
@@ -128,29 +148,32 @@ class SqlRequest {
 
     void run_element(const nlohmann::json& element) {
         if (element.is_string()) return run_text(element.get_ref<const std::string&>(), {});
-        const bool has_arguments = element.contains("args");
-        const bool are_named = has_arguments && is_plain_ && element["args"].is_object() &&
-                               !element["args"].contains("");
-        if (!element.contains("sql") || !element["sql"].is_string() ||
+        const auto sql = element.find("sql");
+        const auto given = element.find("args");
+        const bool has_arguments = given != element.end();
+        const bool are_named =
+            has_arguments && is_plain_ && given->is_object() && !given->contains("");
+        if (sql == element.end() || !sql->is_string() ||
             element.size() != (has_arguments ? 2 : 1) ||
-            (has_arguments && !are_named && !element["args"].is_array()))
+            (has_arguments && !are_named && !given->is_array()))
             throw SqlError(R"(a statement must be a string, or {"sql": "...", "args": [...]})");
-        std::deque<std::string> blobs;
+        std::list<std::string> blobs;
         std::vector<cluster::SqlParameter> arguments;
         if (has_arguments) {
-            for (auto each = element["args"].begin(); each != element["args"].end(); ++each) {
+            arguments.reserve(given->size());
+            for (auto each = given->begin(); each != given->end(); ++each) {
                 const cluster::SqlParameter value = sql_from_json(*each, blobs);
                 arguments.push_back(are_named ? cluster::SqlParameter::named(each.key(), value)
                                               : value);
             }
         }
-        run_text(element["sql"].get_ref<const std::string&>(), arguments);
+        run_text(sql->get_ref<const std::string&>(), arguments);
     }
 
     void run_text(std::string_view text, std::span<const cluster::SqlParameter> arguments) {
         cluster::SqlScript script(text);
         // The store refuses several statements with arguments that have no names.
-        if (is_plain_ && script.next() && script.next() &&
+        if (is_plain_ && text.contains(';') && script.next() && script.next() &&
             (arguments.empty() || !arguments.front().name().empty()))
             return run_script(text, arguments);
         add(store_.execute_with(text, arguments));
@@ -176,7 +199,8 @@ class SqlRequest {
     }
 
     void add(const cluster::SqlResult& result) {
-        results_ += (results_.empty() ? "" : ",") + describe_sql_result(result);
+        if (!results_.empty()) results_ += ',';
+        append_sql_result(results_, result);
         if (results_.size() > kMaxSqlReplyLength)
             throw SqlError("the reply is longer than 500 KiB. Read it in parts, with LIMIT");
     }
