@@ -104,12 +104,13 @@ class Client(BaseClient):
         self.close()
 
     def _wait(self, request: Request[T], timeout: float | None) -> Request[T]:
-        dispatcher, limit, done = self._dispatcher(), self._limit(timeout), threading.Event()
-        request.on_done = done.set
+        dispatcher, limit, done = self._dispatcher(), self._limit(timeout), threading.Lock()
+        done.acquire()
+        request.on_done = done.release
         try:
             if limit > 0:
                 dispatcher.submit(request)
-                done.wait(min(limit + request.long_poll, threading.TIMEOUT_MAX))
+                done.acquire(timeout=min(limit + request.long_poll, threading.TIMEOUT_MAX))
         finally:
             dispatcher.withdraw(request)
         return request

@@ -1,5 +1,6 @@
 """Batches requests and retries them across members. clients/README.md states the rules."""
 
+import contextlib
 import enum
 import random
 import secrets
@@ -7,6 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from queue import Empty, SimpleQueue
 from typing import Any, Generic, TypeVar, cast
 
 from . import _wire
@@ -19,6 +21,7 @@ T = TypeVar("T")
 
 BATCH_LANES = 4
 SINGLE_LANES = 256
+LANE_LINGER = 1.0  # Starting a thread takes as long as a whole call.
 FIRST_PAUSE = 0.02
 LONGEST_PAUSE = 0.5
 RETRIED_CODES = ("unavailable", "other_cluster", "too_old")
@@ -75,6 +78,8 @@ class Request(Generic[T]):
 class Lane:
     key: str = field(default_factory=lambda: secrets.token_hex(16))
     sequence: int = 0
+    is_parked: bool = False  # Its thread still waits for `bell`.
+    bell: SimpleQueue[None] = field(default_factory=SimpleQueue)
 
 
 @dataclass
@@ -176,7 +181,11 @@ class Dispatcher:
             queue.waiting[request] = None
             if len(queue.busy_lanes) < queue.max_lanes:
                 lane = queue.idle_lanes.pop() if queue.idle_lanes else Lane()
-                threading.Thread(target=self._drain, args=(queue, lane), daemon=True).start()
+                if lane.is_parked:
+                    lane.is_parked = False
+                    lane.bell.put(None)
+                else:
+                    threading.Thread(target=self._drain, args=(queue, lane), daemon=True).start()
                 queue.busy_lanes.add(lane)
 
     def _drain(self, queue: Queue, lane: Lane) -> None:
@@ -185,8 +194,23 @@ class Dispatcher:
                 if not (batch := queue.take_batch()):
                     queue.busy_lanes.discard(lane)
                     queue.idle_lanes.append(lane)
-                    return
-            self._deliver(batch, lane if queue.is_keyed else None)
+                    lane.is_parked = True
+            if batch:
+                self._deliver(batch, lane if queue.is_keyed else None)
+            elif not self._park(lane):
+                return
+
+    def _park(self, lane: Lane) -> bool:
+        """Returns whether the lane's thread is needed again."""
+        with contextlib.suppress(Empty):
+            lane.bell.get(timeout=LANE_LINGER)
+            return True
+        with self._lock:
+            if lane.is_parked:
+                lane.is_parked = False
+                return False
+        lane.bell.get()
+        return True
 
     def _deliver(self, batch: list[Request[Any]], lane: Lane | None) -> None:
         # The monotonic clock stops while the machine is suspended, but keys go on expiring.
