@@ -8,7 +8,7 @@
 #include <cstdlib>
 
 #include "tern/client/aeron.hpp"
-#include "tern/platform/idle_strategy.hpp"
+#include "tern/client/waiter.hpp"
 
 namespace {
 
@@ -17,7 +17,7 @@ void run(const std::string& aeron_directory, const std::string& channel, std::in
     context.aeron_directory = aeron_directory;
     const auto aeron = tern::client::Aeron::connect(context);
     const auto subscription = aeron->add_subscription(channel, stream_id);
-    const auto idle = tern::platform::make_idle_strategy("backoff");
+    tern::client::Waiter waiter(*aeron);  // It sleeps until a message arrives.
     fmt::print("waiting on {} stream {}\n", channel, stream_id);
     std::fflush(stdout);
 
@@ -30,7 +30,7 @@ void run(const std::string& aeron_directory, const std::string& channel, std::in
     std::shared_ptr<tern::client::Image> image;  // one for each publisher; here there is one
     while (!image || !image->is_end_of_stream()) {
         if (!image) image = subscription->image_at(0);
-        idle->idle(subscription->poll(assembler, 10));
+        waiter.idle(subscription->poll(assembler, 10));
     }
     fmt::print("the publisher is done\n");
 }

@@ -11,9 +11,10 @@
 #include "tern/archive/segment_migration.hpp"
 #include "tern/archive/users.hpp"
 #include "tern/base/timestamp.hpp"
+#include "tern/client/waiter.hpp"
 #include "tern/memory/component_files.hpp"
-#include "tern/platform/agent_runner.hpp"
 #include "tern/platform/borrowed_thread.hpp"
+#include "tern/platform/scheduled_agents.hpp"
 
 namespace tern::archive {
 namespace {
@@ -135,6 +136,7 @@ class Archive::Impl {
   public:
     Impl(ArchiveContext context, platform::Platform platform)
         : context_(prepared(std::move(context), platform)),
+          clock_(platform.clock),
           events_(context_.event_sink),
           archive_events_(context_.event_log),
           mark_file_(acquire_mark_file(context_, platform)),
@@ -178,7 +180,7 @@ class Archive::Impl {
                 break;
             case ArchiveThreadingMode::shared:
                 composite_.emplace("archive", agents(), error_handler());
-                run(*composite_, {}, place("aeron-ar-shd", context_.conductor_cpu_affinity));
+                run_shared(place("aeron-ar-shd", context_.conductor_cpu_affinity));
                 break;
             case ArchiveThreadingMode::dedicated:
                 run(*conductor_, {}, place("aeron-ar-cnd", context_.conductor_cpu_affinity));
@@ -208,6 +210,7 @@ class Archive::Impl {
     void close() noexcept {
         if (closed_) return;
         closed_ = true;
+        if (scheduled_) attempt([&] { scheduled_->close(); });
         while (!runners_.empty()) {  // replayer, recorder, conductor
             attempt([&] { runners_.back()->close(); });
             runners_.pop_back();
@@ -257,6 +260,21 @@ class Archive::Impl {
         };
     }
 
+    void run_shared(platform::ThreadPlace place) {
+        if (context_.idle_strategy != "backoff" || context_.idle_factory || context_.aeron ||
+            context_.serves_member)
+            return run(*composite_, {}, std::move(place));
+        const auto bell = [this]() -> platform::posix::SharedBell* {
+            if (!waiter_ && conductor_->state() == ArchiveConductor::State::running)
+                waiter_.emplace(*conductor_->aeron());
+            return waiter_ ? waiter_->bell() : nullptr;
+        };
+        scheduled_.emplace(
+            std::vector{platform::ScheduledAgents::Part{&*composite_, std::move(place)}},
+            platform::Scheduler::Clients{bell, [this] { return conductor_->needs_polling(); }},
+            clock_, error_handler());
+    }
+
     void run(Agent& agent, const std::string& own_idle_strategy, platform::ThreadPlace place) {
         const auto& name = own_idle_strategy.empty() ? context_.idle_strategy : own_idle_strategy;
         runners_.push_back(std::make_unique<platform::AgentRunner>(
@@ -275,6 +293,7 @@ class Archive::Impl {
     }
 
     ArchiveContext context_;
+    const platform::Clock& clock_;
     EventLog events_;
     ArchiveEvents archive_events_;
     memory::ArchiveMarkFile mark_file_;
@@ -289,6 +308,8 @@ class Archive::Impl {
     std::optional<platform::CompositeAgent> composite_;
     std::optional<platform::AgentInvoker> invoker_;
     std::vector<std::unique_ptr<platform::AgentRunner>> runners_;
+    std::optional<client::Waiter> waiter_;
+    std::optional<platform::ScheduledAgents> scheduled_;
     bool closed_ = false;
 };
 

@@ -288,8 +288,17 @@ int ArchiveConductor::run() {
     attempt([&] { work += parts_->replications.do_work(); });
     attempt([&] { work += parts_->segments.do_work(); });
     attempt([&] { heartbeat_work += parts_->sessions.do_work(); });
-    if (work > 0) d_.platform.clock.note_activity();
+    if (work > 0) {
+        d_.platform.clock.note_activity();
+        polling_end_ns_ = d_.platform.clock.nano_time() + platform::Ticks::kActiveIntervalNs;
+    }
     return work + heartbeat_work;
+}
+
+/// The next step of a request often needs a publication to connect.
+bool ArchiveConductor::needs_polling() const noexcept {
+    return !parts_ || !parts_->replays.is_empty() || !parts_->replications.is_empty() ||
+           d_.platform.clock.nano_time() < polling_end_ns_;
 }
 
 int ArchiveConductor::poll_requests(ControlStream& stream) {

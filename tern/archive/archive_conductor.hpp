@@ -88,6 +88,8 @@ class ArchiveConductor final : public Agent {
     }
     /// Null before it is connected; the archive closes it, if it is its own, after close().
     [[nodiscard]] const std::shared_ptr<client::Aeron>& aeron() const noexcept { return aeron_; }
+    /// Whether it waits for something other than a message, such as room in a publication.
+    [[nodiscard]] bool needs_polling() const noexcept;
 
   private:
     /// What there is once the archive is connected, in order of need.
@@ -138,6 +140,7 @@ class ArchiveConductor final : public Agent {
     std::shared_ptr<client::Aeron> aeron_;
     ArchiveCounters counters_;
     std::unique_ptr<Parts> parts_;
+    std::int64_t polling_end_ns_ = 0;
     ControlStream network_;
     ControlStream local_;
     std::int64_t events_id_ = -1;  // registration of the events publication, until found

@@ -96,6 +96,7 @@ struct ArchiveContext {
     std::string recorder_idle_strategy;  ///< empty: as idle_strategy; dedicated only
     std::string replayer_idle_strategy;
     platform::IdleStrategyFactory idle_factory{};  ///< If set, it replaces those three.
+    bool serves_member = false;  ///< A member's driver wakes nobody, so its archive polls.
     platform::ThreadSettings threads;
     int conductor_cpu_affinity = platform::kNoCpu;  ///< of the one thread, if shared
     int recorder_cpu_affinity = platform::kNoCpu;   ///< dedicated only

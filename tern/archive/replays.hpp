@@ -70,6 +70,7 @@ class Replays {
     int do_work();
     /// After the replayer has ended.
     void close();
+    [[nodiscard]] bool is_empty() const noexcept { return replays_.empty(); }
 
   private:
     struct Replay {

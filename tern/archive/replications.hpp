@@ -32,6 +32,7 @@ class Replications {
     int do_work();
     /// Ends all of them; the sources are told without waiting for their answers.
     void close();
+    [[nodiscard]] bool is_empty() const noexcept { return replications_.empty(); }
 
   private:
     ArchiveServices& services_;

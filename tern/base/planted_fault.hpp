@@ -416,6 +416,8 @@
     X(query_time_stands, "cluster", "a query sees the time of the last entry")                     \
     X(format_begun_early, "cluster", "a member cannot read the log during an upgrade")             \
     X(new_cluster_keeps_old_format, "cluster", "a new cluster cannot undo its first commands")     \
+    X(write_wakes_nobody, "driver", "a message waits until its sleeping reader's next tick")       \
+    X(foreign_client_not_polled, "driver", "a message from Aeron's client waits for a tick")       \
     X(java_service_left_without_log, "driver", "a stopped replay takes a slow service's log away") \
     X(replication_misses_sync, "driver", "a replication ends without the signal SYNC")             \
     X(auto_stop_ends_other_sessions, "archive", "one session's end stops another's recording")     \

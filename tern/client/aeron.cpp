@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tern/client/client_conductor.hpp"
@@ -38,6 +39,37 @@ auto await_registration(ClientConductor& conductor, std::int64_t id, Find&& find
     }
 }
 
+/// The default of a conductor's thread: it sleeps until the driver has an event.
+class EventIdle final : public platform::IdleStrategy {
+  public:
+    explicit EventIdle(ClientConductor& conductor)
+        : conductor_(conductor),
+          sleep_ns_(std::min(platform::Ticks::kQuietIntervalNs,
+                             (conductor.cnc().file().client_liveness_timeout_ns() -
+                              conductor.context().keepalive_interval_ns) /
+                                 4)) {}
+
+    void idle(int work_count) override {
+        if (work_count > 0 || conductor_.is_closed()) return reset();
+        if (!bell_) bell_ = conductor_.bells().listen_for_events();
+        bell_ ? bell_->sleep(sleep_ns_) : backoff_->idle(0);
+    }
+    void reset() override { backoff_->reset(); }
+
+  private:
+    ClientConductor& conductor_;
+    const std::int64_t sleep_ns_;
+    std::unique_ptr<platform::IdleStrategy> backoff_ = platform::make_idle_strategy("backoff");
+    std::unique_ptr<platform::posix::SharedBell> bell_;
+};
+
+std::unique_ptr<platform::IdleStrategy> make_conductor_idle(ClientConductor& conductor) {
+    const Context& context = conductor.context();
+    if (context.idle_strategy == "backoff" && context.idle_strategy_options.empty())
+        return std::make_unique<EventIdle>(conductor);
+    return platform::make_idle_strategy(context.idle_strategy, context.idle_strategy_options);
+}
+
 }  // namespace
 
 // ---- Life and end.
@@ -52,9 +84,7 @@ Aeron::Aeron(Context context, platform::Platform platform,
         invoker_->start();
     } else {
         runner_ = std::make_unique<platform::AgentRunner>(
-            *conductor_,
-            platform::make_idle_strategy(ours.idle_strategy, ours.idle_strategy_options),
-            ours.error_handler);
+            *conductor_, make_conductor_idle(*conductor_), ours.error_handler);
         runner_->start();
     }
 }
@@ -73,7 +103,11 @@ Aeron::~Aeron() { close(); }
 
 void Aeron::close() {
     conductor_->check_not_in_handler();
-    if (runner_) runner_->close();
+    if (runner_) {
+        runner_->request_stop();
+        if (!is_closed()) conductor_->bells().wake_conductor();
+        runner_->close();
+    }
     if (invoker_) invoker_->close();
 }
 

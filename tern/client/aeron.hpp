@@ -154,6 +154,7 @@ class Aeron {
 
   private:
     friend class AsyncConnect;
+    friend class Waiter;
     Aeron(Context context, platform::Platform platform,
           std::unique_ptr<platform::Mapping> cnc_mapping);
 

@@ -33,6 +33,8 @@ ClientConductor::ClientConductor(Context context, platform::Platform platform,
       inter_service_timeout_ns_(inter_service_timeout_of(context_, *cnc_)),
       proxy_(cnc_->file().to_driver()),
       receiver_(cnc_->file().to_clients()),
+      bells_(memory::Bells::open(platform_.storage, context_.aeron_directory, cnc_->file()),
+             proxy_.client_id()),
       // Braces: first the time, then the heartbeat that is measured by it.
       driver_liveness_{context_.aeron_directory, context_.driver_timeout_ns,
                        platform_.clock.nano_time(), proxy_.driver_heartbeat_ms()},
@@ -41,6 +43,7 @@ ClientConductor::ClientConductor(Context context, platform::Platform platform,
       last_keepalive_ns_(last_service_ns_) {
     proxy_.after_send([this] {
         platform_.clock.wake_by(INT64_MIN);  // The driver may share this thread.
+        bells_.on_command();
         if (context_.wake_driver) context_.wake_driver();
     });
     if (context_.available_counter_handler) {
@@ -486,7 +489,10 @@ void ClientConductor::close(Counter& counter) noexcept {
 // be gone when this returns: a handler may have destroyed it.
 void ClientConductor::close_with_images(Subscription& subscription) {
     const ImageList images = subscription.remove_all_images(linger_deadline_ns());
-    for (const auto& image : images) image->close();
+    for (const auto& image : images) {
+        image->close();
+        bells_.on_unavailable_image(subscription.registration_id(), image->spec_.log);
+    }
     const UnavailableImageHandler handler = subscription.spec_.image_handlers.unavailable;
     subscription.mark_closed();
     for (const auto& image : images) {
@@ -541,6 +547,7 @@ void ClientConductor::on_close() {
     is_closed_.store(true, std::memory_order_release);
 
     close_resources();
+    bells_.wake_waiters();
     close_handlers_.for_each(
         [this](const CloseHandler& handler) { call_handler([&] { handler(); }); });
 

@@ -27,6 +27,7 @@
 #include <variant>
 
 #include "tern/base/agent.hpp"
+#include "tern/client/client_bells.hpp"
 #include "tern/client/cnc_mapping.hpp"
 #include "tern/client/context.hpp"
 #include "tern/client/driver_proxy.hpp"
@@ -58,6 +59,8 @@ class ClientConductor final : public Agent, public std::enable_shared_from_this<
     [[nodiscard]] bool is_closed() const noexcept {
         return is_closed_.load(std::memory_order_acquire);
     }
+    [[nodiscard]] ClientBells& bells() noexcept { return bells_; }
+    [[nodiscard]] const platform::Clock& clock() const noexcept { return platform_.clock; }
     void keep_alive();
     std::int64_t next_correlation_id();
     std::int64_t async_add_publication(std::string_view channel, std::int32_t stream_id,
@@ -201,6 +204,7 @@ class ClientConductor final : public Agent, public std::enable_shared_from_this<
     std::recursive_mutex mutex_;  // guards all below
     DriverProxy proxy_;
     memory::BroadcastReceiver receiver_;
+    ClientBells bells_;
     /// The events that keep_alive() has saved from being overwritten. No value means that some were
     /// lost.
     std::deque<std::optional<std::pair<std::int32_t, std::string>>> deferred_events_;
@@ -236,6 +240,7 @@ void ClientConductor::terminate(const Reason& reason) {
     termination_ = std::make_exception_ptr(reason);
     is_closed_.store(true, std::memory_order_release);  // pairs with is_closed()
     close_resources();
+    bells_.wake_waiters();
     report(reason);
 }
 

@@ -207,6 +207,7 @@ void ClientConductor::on_available_image(const wire::ImageReady& event) {
     try {
         image = make_image(**subscription, event);
         (*subscription)->add_image(image, linger_deadline_ns());
+        bells_.on_available_image(event.subscription_registration_id, image->spec_.log);
     } catch (const std::exception& error) {
         // A client that runs late may hear of a log that is deleted already, by the driver or by
         // the next one in the same directory.
@@ -243,6 +244,7 @@ void ClientConductor::on_unavailable_image(const wire::ImageUnavailable& event) 
     if (subscription == nullptr) return;
     const auto image = (*subscription)->remove_image(event.correlation_id, linger_deadline_ns());
     if (image == nullptr) return;
+    bells_.on_unavailable_image(event.subscription_registration_id, image->spec_.log);
     linger(image->spec_.log);
     const UnavailableImageHandler handler = (*subscription)->spec_.image_handlers.unavailable;
     if (handler) call_handler([&] { handler(image); });
@@ -254,7 +256,7 @@ std::shared_ptr<MappedLog> ClientConductor::map_log(std::int64_t registration_id
     std::weak_ptr<MappedLog>& known = logs_[registration_id];
     if (auto log = known.lock()) return log;
     auto log = std::make_shared<MappedLog>(platform_.storage, std::string(path),
-                                           context_.pre_touch_mapped_memory);
+                                           context_.pre_touch_mapped_memory, bells_.table());
     known = log;
     return log;
 }

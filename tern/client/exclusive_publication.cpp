@@ -14,38 +14,38 @@ ExclusivePublication::~ExclusivePublication() { close(); }
 
 std::int64_t ExclusivePublication::offer(ConstBytes message) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), message);
+    return announce(appender_.append(spec_.position_limit.get(), message));
 }
 
 std::int64_t ExclusivePublication::offer(ConstBytes message, ReservedValueSupplier reserved_value) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), message, reserved_value);
+    return announce(appender_.append(spec_.position_limit.get(), message, reserved_value));
 }
 
 std::int64_t ExclusivePublication::offer(std::span<const ConstBytes> parts) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), parts);
+    return announce(appender_.append(spec_.position_limit.get(), parts));
 }
 
 std::int64_t ExclusivePublication::offer(std::span<const ConstBytes> parts,
                                          ReservedValueSupplier reserved_value) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), parts, reserved_value);
+    return announce(appender_.append(spec_.position_limit.get(), parts, reserved_value));
 }
 
 std::int64_t ExclusivePublication::try_claim(std::int32_t length, BufferClaim& claim) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.claim(spec_.position_limit.get(), length, claim);
+    return announce(appender_.claim(spec_.position_limit.get(), length, claim), claim);
 }
 
 std::int64_t ExclusivePublication::append_padding(std::int32_t length) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append_padding(spec_.position_limit.get(), length);
+    return announce(appender_.append_padding(spec_.position_limit.get(), length));
 }
 
 std::int64_t ExclusivePublication::offer_block(ConstBytes frames) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append_block(spec_.position_limit.get(), frames);
+    return announce(appender_.append_block(spec_.position_limit.get(), frames));
 }
 
 std::int64_t ExclusivePublication::begin_block(Bytes& space) {
@@ -54,7 +54,7 @@ std::int64_t ExclusivePublication::begin_block(Bytes& space) {
 }
 
 std::int64_t ExclusivePublication::commit_block(std::int64_t head, std::int32_t length) {
-    return is_closed() ? kPublicationClosed : appender_.commit_block(head, length);
+    return is_closed() ? kPublicationClosed : announce(appender_.commit_block(head, length));
 }
 
 void ExclusivePublication::prefault(Bytes part) const noexcept { spec_.log->prefault(part); }

@@ -1,5 +1,7 @@
 #include "tern/client/mapped_log.hpp"
 
+#include <utility>
+
 #include "tern/base/atomic.hpp"
 
 namespace tern::client {
@@ -15,9 +17,12 @@ void pre_touch_pages(Bytes file, std::int32_t page_size) noexcept {
 
 }  // namespace
 
-MappedLog::MappedLog(platform::Storage& storage, const std::string& path, bool pre_touch)
+MappedLog::MappedLog(platform::Storage& storage, const std::string& path, bool pre_touch,
+                     std::shared_ptr<memory::Bells> bells)
     : mapping_(storage.open_mapped(path, platform::Access::read_write)),
-      buffers_(mapping_->bytes()) {
+      buffers_(mapping_->bytes()),
+      bells_(std::move(bells)),
+      signal_(bells_.get(), metadata().listeners()) {
     if (pre_touch) pre_touch_pages(mapping_->bytes(), logbuffer::kPageMinSize);
 }
 

@@ -12,28 +12,28 @@ Publication::~Publication() { close(); }
 
 std::int64_t Publication::offer(ConstBytes message) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), message);
+    return announce(appender_.append(spec_.position_limit.get(), message));
 }
 
 std::int64_t Publication::offer(ConstBytes message, ReservedValueSupplier reserved_value) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), message, reserved_value);
+    return announce(appender_.append(spec_.position_limit.get(), message, reserved_value));
 }
 
 std::int64_t Publication::offer(std::span<const ConstBytes> parts) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), parts);
+    return announce(appender_.append(spec_.position_limit.get(), parts));
 }
 
 std::int64_t Publication::offer(std::span<const ConstBytes> parts,
                                 ReservedValueSupplier reserved_value) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.append(spec_.position_limit.get(), parts, reserved_value);
+    return announce(appender_.append(spec_.position_limit.get(), parts, reserved_value));
 }
 
 std::int64_t Publication::try_claim(std::int32_t length, BufferClaim& claim) {
     if (is_closed()) return kPublicationClosed;
-    return appender_.claim(spec_.position_limit.get(), length, claim);
+    return announce(appender_.claim(spec_.position_limit.get(), length, claim), claim);
 }
 
 std::int64_t Publication::position() const noexcept {

@@ -2,13 +2,23 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tern/client/client_conductor.hpp"
 
 namespace tern::client {
 
-PublicationBase::PublicationBase(Spec spec) : spec_(std::move(spec)), log_(spec_.log->buffers()) {}
+PublicationBase::PublicationBase(Spec spec)
+    : spec_(std::move(spec)), log_(spec_.log->buffers()), signal_(spec_.log->signal()) {}
+
+/// The driver does not hear each message of an IPC stream, but must move its limit in time.
+void PublicationBase::wake_driver(std::int64_t position) noexcept {
+    constexpr std::int32_t kLongestStep = 256 << 10;
+    const std::int32_t step = std::min(log_.metadata().publication_window_length / 4, kLongestStep);
+    report_position_.store(step > 0 ? position + step : INT64_MAX, std::memory_order_relaxed);
+    signal_.ring_driver();
+}
 
 bool PublicationBase::is_connected() const noexcept {
     return !is_closed() && log_.metadata().is_connected();

@@ -15,6 +15,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/client/mapped_log.hpp"
 #include "tern/client/offer_result.hpp"
+#include "tern/logbuffer/buffer_claim.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/wire/commands.hpp"
@@ -105,6 +106,16 @@ class PublicationBase {
     ~PublicationBase() = default;
 
     void ensure_open() const;
+    /// Takes the result of a write, wakes whoever waits for it, and returns that result.
+    std::int64_t announce(std::int64_t result) noexcept {
+        if (result > 0 || result == kAdminAction) signal_.ring();
+        return report(result);
+    }
+    /// The same for a claim, which wakes them when it is committed.
+    std::int64_t announce(std::int64_t result, logbuffer::BufferClaim& claim) noexcept {
+        if (result > 0) claim.set_signal(spec_.log->signal());
+        return report(result);
+    }
 
     friend class ClientConductor;
     void mark_closed() noexcept { is_closed_.store(true, std::memory_order_release); }
@@ -115,6 +126,15 @@ class PublicationBase {
 
   private:
     std::int64_t send_destination(wire::CommandId id, std::string_view channel);
+    std::int64_t report(std::int64_t result) noexcept {
+        if (result > report_position_.load(std::memory_order_relaxed)) [[unlikely]]
+            wake_driver(result);
+        return result;
+    }
+    void wake_driver(std::int64_t position) noexcept;
+
+    const memory::LogSignal signal_;
+    std::atomic<std::int64_t> report_position_{0};
 };
 
 }  // namespace tern::client

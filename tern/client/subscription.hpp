@@ -138,6 +138,7 @@ class Subscription {
 
   private:
     friend class ClientConductor;
+    friend class Waiter;
 
     /// Marks the time that the polling thread spends on a list of images: sequence_ is odd.
     class PollScope {

@@ -12,6 +12,7 @@ void ClientProxy::transmit(wire::ResponseId id, const Response& response) {
     const std::size_t length = response.encode(scratch_);
     if (event_log_ != nullptr) event_log_->on_response(id, ConstBytes(scratch_).first(length));
     transmitter_.transmit(static_cast<std::int32_t>(id), ConstBytes(scratch_).first(length));
+    has_sent_ = true;
 }
 
 void ClientProxy::on_error(std::int64_t correlation_id, std::int32_t code,

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "tern/memory/broadcast_transmitter.hpp"
@@ -33,6 +34,9 @@ class ClientProxy {
     void on_next_available_session_id(std::int64_t correlation_id, std::int32_t session_id);
     void on_publication_error(const wire::PublicationErrorResponse& error);
 
+    /// Whether anything has been sent since the last call.
+    [[nodiscard]] bool take_has_sent() noexcept { return std::exchange(has_sent_, false); }
+
   private:
     template <typename Response>
     void transmit(wire::ResponseId id, const Response& response);
@@ -40,6 +44,7 @@ class ClientProxy {
     memory::BroadcastTransmitter transmitter_;
     EventLog* const event_log_;
     std::vector<std::byte> scratch_;
+    bool has_sent_ = false;
 };
 
 }  // namespace tern::driver

@@ -36,6 +36,13 @@ Client* ClientSessions::find(std::int64_t client_id) noexcept {
     return found == clients_.end() ? nullptr : found->get();
 }
 
+bool ClientSessions::has_silent(const memory::Bells& bells) {
+    return std::ranges::any_of(clients_, [&](const auto& client) {
+        client->rings = client->rings || bells.has_claimed(client->id);
+        return !client->rings && !client->is_closed && !planted(Fault::foreign_client_not_polled);
+    });
+}
+
 std::vector<std::unique_ptr<Client>> ClientSessions::take_gone(std::int64_t now_ns,
                                                                std::int64_t timeout_ns) {
     std::vector<std::unique_ptr<Client>> gone;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tern/driver/client_proxy.hpp"
+#include "tern/memory/bells.hpp"
 #include "tern/memory/counters.hpp"
 
 namespace tern::driver {
@@ -31,6 +32,7 @@ struct Client {
     std::int64_t last_heartbeat_ms = 0;
     std::int64_t time_of_last_change_ns = 0;
     bool is_closed = false;  ///< by command
+    bool rings = false;      ///< It wakes the driver and its subscribers by itself.
     std::vector<PublicationLink> publications;
     std::vector<memory::Counter> counters;  ///< registration ids are in the counters themselves
 };
@@ -47,6 +49,8 @@ class ClientSessions {
     /// Takes out the clients that were closed, or have been silent for the timeout.
     [[nodiscard]] std::vector<std::unique_ptr<Client>> take_gone(std::int64_t now_ns,
                                                                  std::int64_t timeout_ns);
+    /// Whether a client rings no bells, as Aeron's clients do not.
+    [[nodiscard]] bool has_silent(const memory::Bells& bells);
     void clear() { clients_.clear(); }
 
   private:

@@ -19,6 +19,7 @@ namespace {
 constexpr std::int64_t kMaxHeartbeatIntervalNs = kNanosPerSecond;
 /// To look after so many streams takes no longer than to add one.
 constexpr std::size_t kStreamsPerCommand = 128;
+constexpr std::int64_t kShortWaitNs = 100 * kNanosPerMicro;
 
 }  // namespace
 
@@ -54,9 +55,9 @@ std::int64_t DriverConductor::transferred_bytes() const noexcept {
 
 /// Short messages need the conductor only once they add up to a part of a window.
 bool DriverConductor::may_wait_for_tick() const noexcept {
-    return clock_.is_between_ticks() && transferred_bytes() - seen_bytes_ < kSmallBacklog &&
-           !images_.has_backlog() && !network_.has_backlog() && !ipc_.has_backlog() &&
-           requests_.is_empty() &&
+    return clock_.is_between_ticks() && !is_hurried_ &&
+           transferred_bytes() - seen_bytes_ < kSmallBacklog && !images_.has_backlog() &&
+           !network_.has_backlog() && !ipc_.has_backlog() && requests_.is_empty() &&
            services_.to_driver.producer_position() == services_.to_driver.consumer_position();
 }
 
@@ -78,9 +79,10 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     }
     if (now_ns_ >= timer_deadline_ns_) {
         on_timer_tick(now_ns_);
-        timer_deadline_ns_ = now_ns_ + context_.timer_interval_ns;
+        timer_deadline_ns_ = now_ns_ + (is_hurried_ ? kShortWaitNs : context_.timer_interval_ns);
         ++work;
     }
+    if (is_hurried_) clock_.wake_by(timer_deadline_ns_);
     network_.on_time_event(now_ns_);
     images_.on_time_event(now_ns_);
     ipc_.on_time_event(now_ns_, log_subscriptions_);
@@ -96,18 +98,35 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     if (changes > 0) {  // Clients read the driver's replies at a tick.
         clock_.note_activity();
         clock_.wake_by(now_ns);
+        changed_ns_ = now_ns;
     }
+    // The threads that look up names and fill logs wake nobody.
+    if (!waiting_commands_.is_empty() || !waiting_images_.is_empty())
+        clock_.wake_by(now_ns + std::max(kShortWaitNs, (now_ns - changed_ns_) / 4));
     work += changes;
     work += images_.destroy_released();
     work += network_.destroy_released();
     work += images_.track_rebuild(now_ns_);
-    work += network_.update_publisher_limits();
-    work += ipc_.update_publisher_limits();
+    work += network_.update_publisher_limits(has_silent_client_);
+    work += ipc_.update_publisher_limits(has_silent_client_);
     if (services_.logs.poll() > 0) {
         clock_.wake_by(now_ns);
         ++work;
     }
+    if (services_.bells != nullptr) serve_bells(*services_.bells);
     return work;
+}
+
+/// Subscribers ring no bell when they read, so the driver polls while they have much left.
+void DriverConductor::serve_bells(memory::Bells& bells) {
+    const bool has_claims = bells.make_pipes();
+    const bool has_events = services_.client_proxy.take_has_sent();
+    if (has_events) bells.ring_clients();
+    if (has_claims || has_events) has_silent_client_ = clients_.has_silent(bells);
+    const bool needs_polling =
+        has_silent_client_ || images_.has_backlog() || network_.has_backlog() || ipc_.has_backlog();
+    if (needs_polling != this->needs_polling())
+        needs_polling_.store(needs_polling, std::memory_order_relaxed);
 }
 
 void DriverConductor::on_close() {
@@ -162,6 +181,7 @@ void DriverConductor::remove_client(Client& client) {
         });
     }
     services_.counters_manager.free(client.heartbeat);
+    if (services_.bells != nullptr) services_.bells->release_all(client.id);
 }
 
 void DriverConductor::check_for_blocked_command(std::int64_t now_ns) {

@@ -40,10 +40,19 @@ class DriverConductor final : public Agent, private RequestHandler {
     /// Frees every resource, whatever state it is in; no client is told.
     void on_close() override;
     [[nodiscard]] std::string_view role_name() const override { return "driver-conductor"; }
+    void hurry() noexcept {
+        is_hurried_ = true;
+        timer_deadline_ns_ = now_ns_;
+    }
+    /// Whether work can arrive without a ring or a datagram. Any thread may ask.
+    [[nodiscard]] bool needs_polling() const noexcept {
+        return needs_polling_.load(std::memory_order_relaxed);
+    }
 
   private:
     [[nodiscard]] std::int64_t transferred_bytes() const noexcept;
     [[nodiscard]] bool may_wait_for_tick() const noexcept;
+    void serve_bells(memory::Bells& bells);
 
     // Timer.
     void on_timer_tick(std::int64_t now_ns);
@@ -126,6 +135,10 @@ class DriverConductor final : public Agent, private RequestHandler {
     DutyCycleTracker duty_cycle_;
 
     std::int64_t seen_bytes_ = 0;  // transferred_bytes() at the last whole duty cycle
+    bool is_hurried_ = false;
+    std::int64_t changed_ns_ = 0;  // when it last had a command or a request
+    bool has_silent_client_ = false;
+    std::atomic<bool> needs_polling_{false};
     std::int64_t now_ns_;
     std::int64_t heartbeat_deadline_ns_;
     std::int64_t timer_deadline_ns_;

@@ -11,6 +11,7 @@
 
 #include "tern/base/math.hpp"
 #include "tern/base/timestamp.hpp"
+#include "tern/memory/bells.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/distinct_error_log.hpp"
@@ -64,16 +65,18 @@ enum class LogDirectories : std::uint8_t { keep, remove };
 /// there it tells whose the rest is, and keeps the next driver out.
 void delete_driver_files(platform::Storage& storage, const std::string& directory,
                          LogDirectories log_directories, const std::function<bool()>& is_ours) {
-    for (const std::string_view part : kLogDirectories) {
-        const std::string logs = platform::join_path(directory, part);
-        if (!storage.is_directory(logs)) continue;
-        for (const std::string& name : storage.list(logs)) {
-            if (!name.ends_with(kLogSuffix)) continue;
-            if (!is_ours()) return;
-            storage.remove(platform::join_path(logs, name));
+    const auto clear = [&](std::string_view part, std::string_view suffix, bool removes_part) {
+        const std::string files = platform::join_path(directory, part);
+        if (!storage.is_directory(files)) return;
+        for (const std::string& name : storage.list(files)) {
+            if (name.ends_with(suffix) && is_ours())
+                storage.remove(platform::join_path(files, name));
         }
-        if (log_directories == LogDirectories::remove && is_ours()) storage.remove_directory(logs);
-    }
+        if (removes_part && is_ours()) storage.remove_directory(files);
+    };
+    for (const std::string_view part : kLogDirectories)
+        clear(part, kLogSuffix, log_directories == LogDirectories::remove);
+    clear(memory::kBellsDirectoryName, memory::kBellSuffix, true);
     for (const std::string_view name : {memory::kLossReportFileName, memory::kCncFileName}) {
         if (!is_ours()) return;
         storage.remove(platform::join_path(directory, name));

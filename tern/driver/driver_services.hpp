@@ -10,6 +10,7 @@
 #include "tern/driver/log_store.hpp"
 #include "tern/driver/name_resolver.hpp"
 #include "tern/driver/security/security.hpp"
+#include "tern/memory/bells.hpp"
 #include "tern/memory/counters.hpp"
 #include "tern/memory/many_to_one_ring_buffer.hpp"
 #include "tern/memory/system_counters.hpp"
@@ -27,8 +28,9 @@ struct DriverServices {
     ErrorRecorder& errors;
     LogStore& logs;
     NameResolver& names;
-    EventLog* event_log = nullptr;  ///< null unless one is written
-    Security* security = nullptr;   ///< null without certificates
+    EventLog* event_log = nullptr;   ///< null unless one is written
+    Security* security = nullptr;    ///< null without certificates
+    memory::Bells* bells = nullptr;  ///< null if the clients must poll
 
     template <typename MakeText>
     void tell(DriverEvent event, MakeText&& make_text) const {

@@ -220,7 +220,8 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
             peer.is_named() && !channel.is_manual() && first.admission == Admission::any(),
         .answers = &agents_.receiver.answers(),
         .activity = active_.flag(*stream.activity_index),
-        .clock = &services_.platform.clock};
+        .clock = &services_.platform.clock,
+        .bells = services_.bells};
     if (services_.security != nullptr && channel.is_manual()) {
         // An image that merges several sources has no single sender, so it gets no privileges.
         file.log.metadata().set_peer({.role = PeerRole::client});
@@ -384,7 +385,7 @@ int ImageStreams::track_rebuild(std::int64_t now_ns) {
             now_ns, subscribers, unread && unread->is_paused(stream.image->correlation_id()));
         const std::int64_t received = stream.counters.receiver_position.get_plain();
         has_backlog_ |= !subscribers.all_reached(stream.counters.receiver_high_water_mark.get() -
-                                                 kSmallBacklog);
+                                                 small_backlog(stream.image->window_length()));
         if (!unread || subscribers.all_reached(received)) {
             stream.unread.reset();
         } else if (!stream.unread) {

@@ -201,7 +201,7 @@ void IpcStreams::reject(IpcStream& stream, std::int64_t now_ns) {
     have_subscribers_changed_ = true;
 }
 
-int IpcStreams::update_publisher_limits() {
+int IpcStreams::update_publisher_limits(bool rings) {
     int work = 0;
     has_backlog_ = false;
     const bool may_rest = !std::exchange(have_subscribers_changed_, false);
@@ -212,7 +212,11 @@ int IpcStreams::update_publisher_limits() {
         const WorkingPositions subscribers = working(*stream);
         int moved = stream->publication.update_publisher_limit(subscribers);
         moved += stream->publication.bring_pages_in(published);
-        has_backlog_ |= !subscribers.all_reached(published - kSmallBacklog);
+        logbuffer::LogMetadata& log = stream->publication.log().metadata();
+        has_backlog_ |=
+            !subscribers.all_reached(published - small_backlog(log.publication_window_length));
+        if (rings && !subscribers.all_reached(published))
+            memory::LogSignal(services_.bells, log.listeners()).ring_subscribers();
         const bool all_is_done = moved == 0 && subscribers.all_reached(published);
         stream.rest_at(all_is_done ? published : stream.kNowhere);
         work += moved;

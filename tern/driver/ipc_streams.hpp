@@ -59,7 +59,8 @@ class IpcStreams {
     void reject(IpcStream& stream, std::int64_t now_ns);
 
     /// Once per duty cycle.
-    int update_publisher_limits();
+    /// With `rings`, it wakes subscribers for publishers that cannot.
+    int update_publisher_limits(bool rings);
     /// Whether that has found more than kSmallBacklog bytes that wait for a consumer.
     [[nodiscard]] bool has_backlog() const noexcept { return has_backlog_; }
     /// Once per timer tick; on_time_event() then comes to every stream.

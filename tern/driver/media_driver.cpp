@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <string_view>
 #include <vector>
@@ -14,7 +15,7 @@
 #include "tern/driver/security/sealed_network.hpp"
 #include "tern/driver/shared_turn.hpp"
 #include "tern/memory/cnc_file.hpp"
-#include "tern/platform/agent_runner.hpp"
+#include "tern/platform/scheduled_agents.hpp"
 
 namespace tern::driver {
 namespace {
@@ -63,6 +64,21 @@ void check_socket_buffers(const DriverContext& context, platform::Network& netwo
 
 bool shares_one_thread(ThreadingMode mode) {
     return mode == ThreadingMode::shared || mode == ThreadingMode::invoker;
+}
+
+/// Whether nobody has chosen how its threads wait, or pinned one of several.
+bool may_sleep(const DriverContext& context) {
+    const auto is_default = [](const IdleStrategyChoice& idle) {
+        return idle.name == "backoff" && idle.options.empty() && !idle.factory;
+    };
+    if (context.is_owner_driven) return false;
+    if (context.threading_mode == ThreadingMode::shared)
+        return is_default(context.shared_idle_strategy);
+    return context.threading_mode == ThreadingMode::dedicated &&
+           is_default(context.sender_idle_strategy) && is_default(context.receiver_idle_strategy) &&
+           is_default(context.conductor_idle_strategy) &&
+           std::max({context.sender_cpu_affinity, context.receiver_cpu_affinity,
+                     context.conductor_cpu_affinity}) == platform::kNoCpu;
 }
 
 memory::SystemCounterLabels counter_labels(const DriverContext& context) {
@@ -131,6 +147,8 @@ struct MediaDriver::Parts {
     std::shared_ptr<platform::Mapping> cnc_mapping;
     std::unique_ptr<platform::Mapping> loss_report_mapping;
     memory::CncFile cnc;
+    const std::shared_ptr<memory::Bells> bells;                   // may be null
+    const std::unique_ptr<platform::posix::SharedBell> own_bell;  // null unless it sleeps
     memory::ManyToOneRingBuffer to_driver;
     memory::CountersManager counters_manager;
     memory::SystemCounters system_counters;
@@ -153,6 +171,8 @@ struct MediaDriver::Parts {
     std::vector<std::unique_ptr<platform::CompositeAgent>> composites;
     std::vector<std::unique_ptr<platform::AgentRunner>> runners;  // closed first to last
     std::vector<std::unique_ptr<OwnerDriven>> owner_driven;       // closed first to last
+    std::vector<platform::ScheduledAgents::Part> sleepers;
+    std::optional<platform::ScheduledAgents> scheduled;
     std::unique_ptr<platform::AgentInvoker> invoker;
     bool is_closed = false;
 
@@ -179,6 +199,11 @@ MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform
       cnc_mapping(std::move(new_cnc)),
       loss_report_mapping(create_loss_report(context, platform)),
       cnc(cnc_mapping->bytes()),
+      // A member polls for the clients of its driver.
+      bells(context.serves_member
+                ? nullptr
+                : memory::Bells::create(platform.storage, context.aeron_directory, cnc)),
+      own_bell(bells && may_sleep(context) ? bells->listen(memory::Bells::kDriver) : nullptr),
       to_driver(cnc.to_driver()),
       counters_manager(cnc.counters_metadata(), cnc.counters_values(), platform.clock,
                        context.counters_free_to_reuse_timeout_ns),
@@ -201,7 +226,8 @@ MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform
                .logs = logs,
                .names = *names,
                .event_log = event_log.get(),
-               .security = security.get()},
+               .security = security.get(),
+               .bells = bells.get()},
       sender_commands(shares_one_thread(context.threading_mode),
                       system_counters[SystemCounter::sender_proxy_fails]),
       receiver_commands(shares_one_thread(context.threading_mode),
@@ -251,6 +277,13 @@ void MediaDriver::Parts::start() {
             invoker->start();
             break;
     }
+    if (own_bell) {
+        scheduled.emplace(
+            sleepers,
+            platform::Scheduler::Clients{[this] { return own_bell.get(); },
+                                         [this] { return conductor.needs_polling(); }},
+            platform.clock, errors.as_handler());
+    }
     if (event_log && has_log_thread()) run(*event_log, {.name = "sleep-ms"}, {});
     signal_ready();
 }
@@ -278,6 +311,7 @@ void MediaDriver::Parts::run(Agent& agent, const IdleStrategyChoice& idle,
         owner_driven.push_back(std::make_unique<OwnerDriven>(agent, errors.as_handler()));
         return;
     }
+    if (own_bell && !scheduled) return sleepers.push_back({&agent, std::move(place)});
     runners.push_back(std::make_unique<platform::AgentRunner>(
         agent,
         idle.factory ? idle.factory() : platform::make_idle_strategy(idle.name, idle.options),
@@ -293,6 +327,7 @@ void MediaDriver::Parts::signal_ready() {
 
 void MediaDriver::Parts::stop_agents() {
     // Sender and receiver before the conductor, which then destroys what they used.
+    if (scheduled) scheduled->close();
     for (const auto& runner : runners) runner->close();
     for (const auto& agent : owner_driven) agent->close();
     if (invoker) invoker->close();
@@ -357,6 +392,8 @@ int MediaDriver::invoke() {
 }
 
 TurnNews MediaDriver::news() const noexcept { return parts_->shared_turn.news(); }
+
+void MediaDriver::hurry() noexcept { parts_->conductor.hurry(); }
 
 std::vector<Agent*> MediaDriver::agents() const {
     TERN_ASSERT(parts_->context.is_owner_driven, "DriverContext::is_owner_driven");

@@ -44,6 +44,9 @@ class MediaDriver {
     int invoke();
     /// For a member's scheduler: what the latest invoke() has changed for the clients.
     [[nodiscard]] TurnNews news() const noexcept;
+    /// For an owner that invokes the driver and waits for its last streams to end: the timer then
+    /// has almost no interval.
+    void hurry() noexcept;
     /// DriverContext::is_owner_driven: one for each thread there would be. They stay until the
     /// driver is destroyed and do nothing once it is closed; no turn may be under way when close()
     /// begins.

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/driver/conductor_requests.hpp"
@@ -331,7 +332,9 @@ void NetworkPublication::on_status_message(const wire::StatusMessage& message, s
         is_connection_reported_ = requests.response_connected(params_.response_correlation_id);
     }
     has_receivers_.store(is_live, std::memory_order_release);
-    has_initial_connection_ = true;
+    // The publisher waits for its first limit, which the conductor sets.
+    if (!std::exchange(has_initial_connection_, true) && params_.clock != nullptr)
+        params_.clock->wake_by(now_ns);
     end_rest();
 
     // A reply to an earlier heartbeat must not delay the repair of data that has been sent since.

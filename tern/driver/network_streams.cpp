@@ -230,6 +230,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
     const bool is_lean = params.lean && !log.group;
     LogFile file = services_.logs.create_publication(
         log, {.is_lean = is_lean, .frees_pages = params.frees_pages});
+    if (services_.bells != nullptr) file.log.metadata().listeners().add(memory::Bells::kDriver);
     stream.mapping = std::move(file.mapping);
     stream.pages = file.pages;
     stream.stream = Stream{.correlation_id = command.correlation_id,
@@ -395,14 +396,18 @@ void NetworkStreams::unlink(const Subscription& spy, bool announce) {
     }
 }
 
-int NetworkStreams::update_publisher_limits() {
+int NetworkStreams::update_publisher_limits(bool rings) {
     has_backlog_ = false;
     return active_.visit([&](NetworkStream& stream) {
         WorkingPositions consumers = working(stream);
         const int work = stream.publication->update_publisher_limit(consumers);
         const std::int64_t published = stream.counters.publisher_position.get_plain();
+        logbuffer::LogMetadata& log = stream.publication->log().metadata();
+        if (rings && !consumers.all_reached(published))
+            memory::LogSignal(services_.bells, log.listeners()).ring_subscribers();
         consumers.add(stream.counters.sender_position.get());
-        has_backlog_ |= !consumers.all_reached(published - kSmallBacklog);
+        has_backlog_ |=
+            !consumers.all_reached(published - small_backlog(log.publication_window_length));
         return work + stream.pages.follow(published);
     });
 }

@@ -82,7 +82,8 @@ class NetworkStreams {
     /// the wrong peer, because addresses are reused.
     [[nodiscard]] std::vector<ReResolveEndpointRequest> named_destinations() const;
 
-    int update_publisher_limits();
+    /// With `rings`, it wakes subscribers for publishers that cannot.
+    int update_publisher_limits(bool rings);
     /// Whether that has found more than kSmallBacklog bytes that wait for a consumer.
     [[nodiscard]] bool has_backlog() const noexcept { return has_backlog_; }
     /// Once per timer tick; on_time_event() then comes to every stream.

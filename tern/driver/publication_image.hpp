@@ -62,6 +62,7 @@ struct PublicationImageParams {
     std::atomic<bool>* answers = nullptr;    ///< Receiver::answers(), or null
     ActivityFlag activity = {};              ///< set when track_rebuild() may have work
     const platform::Clock* clock = nullptr;  ///< It is given the deadlines of NAKs.
+    memory::Bells* bells = nullptr;          ///< They wake sleeping subscribers.
 };
 
 /// All positions start at join_position: the image sets them.
@@ -116,6 +117,8 @@ class PublicationImage {
     [[nodiscard]] const PublicationImageParams& params() const noexcept { return params_; }
     [[nodiscard]] const PublicationImageCounters& counters() const noexcept { return counters_; }
     [[nodiscard]] ReceiveChannelEndpoint& endpoint() const noexcept { return endpoint_; }
+    /// The latest that the conductor has decided on.
+    [[nodiscard]] std::int32_t window_length() const noexcept { return next_window_length_; }
     [[nodiscard]] const logbuffer::LogBuffers& log() const noexcept { return log_; }
     /// Untethered subscribers: what they must not fall behind (DRV-11.8).
     [[nodiscard]] std::int64_t untethered_limit(const WorkingPositions& subscribers) const;

@@ -78,6 +78,7 @@ void PublicationImage::on_data(const wire::DataHeaderView& header, ConstBytes da
     track_data(position, destination, source, now_ns);
     insert(position, datagram, position - header.term_offset() + end);
     if (counters_.receiver_high_water_mark.propose_max(position + length)) params_.activity.set();
+    memory::LogSignal(params_.bells, log_.metadata().listeners()).ring();
 }
 
 // `end`: of the last frame, its padding included.
@@ -214,6 +215,7 @@ void PublicationImage::on_end_of_stream(Connection& connection, std::int64_t pos
     }
     log_.metadata().set_end_of_stream_position(end);
     is_end_of_stream_.store(true, std::memory_order_release);
+    memory::LogSignal(params_.bells, log_.metadata().listeners()).ring();
 }
 
 void PublicationImage::start(std::int64_t now_ns) {

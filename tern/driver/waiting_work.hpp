@@ -30,6 +30,7 @@ class WaitingWork {
     WaitingWork(NameResolver& names, ErrorHandler on_failure)
         : names_(names), on_failure_(std::move(on_failure)) {}
 
+    [[nodiscard]] bool is_empty() const noexcept { return waiting_.empty(); }
     [[nodiscard]] bool is_full() const noexcept { return waiting_.size() >= kMaxWaiting; }
     /// Does it now, if it can be; not while is_full().
     void run(std::int64_t owner, Attempt attempt);

@@ -12,6 +12,10 @@ namespace tern::driver {
 
 /// So few bytes are far from filling any window, so the conductor need not follow them at once.
 inline constexpr std::int64_t kSmallBacklog = 4096;
+/// The same for a stream whose window may be very short.
+[[nodiscard]] constexpr std::int64_t small_backlog(std::int64_t window_length) noexcept {
+    return std::min(kSmallBacklog, window_length / 4);
+}
 
 struct WorkingPositions {
     std::int32_t count = 0;

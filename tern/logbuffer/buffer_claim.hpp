@@ -10,6 +10,7 @@
 #include "tern/base/assert.hpp"
 #include "tern/base/bytes.hpp"
 #include "tern/logbuffer/frame.hpp"
+#include "tern/memory/log_signal.hpp"
 
 namespace tern::logbuffer {
 
@@ -27,6 +28,9 @@ class BufferClaim {
     /// Flags, type and reserved value of the header may be set before the commit.
     [[nodiscard]] wire::DataHeader& header() const noexcept { return header_of(frame_.data()); }
 
+    /// For the publication: commit() and abort() then ring it.
+    void set_signal(const memory::LogSignal& signal) noexcept { signal_ = &signal; }
+
     void commit() noexcept { finish(); }
     void abort() noexcept {
         if (frame_.empty()) return;
@@ -39,8 +43,10 @@ class BufferClaim {
         if (frame_.empty()) return;
         commit_frame(frame_.data(), static_cast<std::int32_t>(frame_.size()));
         frame_ = {};
+        if (signal_ != nullptr) signal_->ring();
     }
     Bytes frame_;
+    const memory::LogSignal* signal_ = nullptr;
 };
 
 }  // namespace tern::logbuffer

@@ -14,6 +14,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/base/peer.hpp"
 #include "tern/logbuffer/position.hpp"
+#include "tern/memory/log_signal.hpp"
 #include "tern/wire/data_header.hpp"
 
 namespace tern::logbuffer {
@@ -86,7 +87,7 @@ struct LogMetadata {
     LogType type;
     std::byte pad_3[2];
     std::byte unaligned_untethered_linger_timeout_ns[8];
-    std::byte unused[3588];  // by Aeron; Tern keeps an image's sender here (SEC-6)
+    std::byte unused[3588];  // by Aeron; Tern keeps an image's sender (SEC-6) and listeners here
 
     // Tails and active term count: publisher clients and driver.
     [[nodiscard]] std::int64_t raw_tail(std::int32_t partition) const noexcept {
@@ -167,6 +168,11 @@ struct LogMetadata {
         store_release(unused + kPeerRoleAt, static_cast<std::uint8_t>(peer.role));
     }
 
+    /// Only a driver with bells reserves these bytes (TRN-16).
+    [[nodiscard]] memory::LogListeners& listeners() noexcept {
+        return *reinterpret_cast<memory::LogListeners*>(unused + kListenersAt);
+    }
+
     [[nodiscard]] std::int64_t untethered_linger_timeout_ns() const noexcept {
         return load<std::int64_t>(unaligned_untethered_linger_timeout_ns);
     }
@@ -182,6 +188,7 @@ struct LogMetadata {
     static constexpr std::size_t kPeerIsSelfAt = 7;
     static constexpr std::size_t kPeerMemberIdAt = 8;
     static constexpr std::size_t kPeerNameAt = 12;
+    static constexpr std::size_t kListenersAt = 516;
 
     template <typename T>
     [[nodiscard]] static std::byte* at(T* field) noexcept {

@@ -94,6 +94,11 @@ ClientDriver::Idle ClientDriver::make_idle() const {
     };
 }
 
+void ClientDriver::raise_at_news(
+    const std::shared_ptr<platform::posix::LoopDescriptor>& descriptor) const {
+    thread_->raise_at_news(descriptor);
+}
+
 std::string egress_endpoint_for(std::string_view ingress_endpoints, platform::Network& network) {
     const auto members = cluster::parse_ingress_endpoints(ingress_endpoints);
     if (members.empty()) {

@@ -11,6 +11,10 @@
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/cluster_client_context.hpp"
 
+namespace tern::platform::posix {
+class LoopDescriptor;
+}
+
 namespace tern::node {
 
 class DriverThread;
@@ -32,6 +36,8 @@ class ClientDriver {
     [[nodiscard]] platform::Platform platform() const;
     /// Runs the driver on the calling thread, or sleeps, until the driver has news.
     [[nodiscard]] Idle make_idle() const;
+    /// For an event loop: raises the descriptor once, when the driver next has news.
+    void raise_at_news(const std::shared_ptr<platform::posix::LoopDescriptor>& descriptor) const;
 
   private:
     std::shared_ptr<DriverThread> thread_;

@@ -264,7 +264,7 @@ void ClusteredNode::share_directories() {
     context_.driver.security =
         security_of_member(context_.driver.security, context_.module.member_id,
                            context_.module.cluster_directory, platform_.storage);
-    context_.driver.serves_member = true;
+    context_.driver.serves_member = context_.archive.serves_member = true;
     context_.module.unread_images = context_.driver.unread_images =
         std::make_shared<memory::UnreadImages>();
     const auto add_handler = [&](ErrorHandler& handler) {

@@ -25,6 +25,8 @@ DriverThread::DriverThread(driver::DriverContext driver, client::Context client,
 }
 
 DriverThread::~DriverThread() {
+    if (const std::scoped_lock lock(duty_); !is_stopped_) driver_.hurry();
+    own_bell_.ring();
     const auto idle = platform::make_idle_strategy("backoff");
     const std::int64_t deadline_ns = platform().clock.nano_time() + kNanosPerSecond;
     while (!runner_.is_finished() && driver_.has_publications() &&
@@ -101,8 +103,22 @@ void DriverThread::announce_news() {
     ++news_;
     caller_bell_.ring();
     if (sleepers_ == 0) return;
-    { const std::scoped_lock until_they_sleep(mutex_); }
+    std::unique_lock until_they_sleep(mutex_);
+    const auto loops = std::exchange(loops_, {});
+    sleepers_ -= static_cast<int>(loops.size());
+    until_they_sleep.unlock();
     has_news_.notify_all();
+    for (const auto& each : loops) {
+        if (const auto loop = each.lock()) loop->raise();
+    }
+}
+
+void DriverThread::raise_at_news(
+    const std::shared_ptr<platform::posix::LoopDescriptor>& descriptor) {
+    polling_end_ns_.store(0, std::memory_order_relaxed);
+    may_flush_.store(true, std::memory_order_relaxed);
+    const std::scoped_lock lock(mutex_);
+    if (loops_.insert(descriptor).second) ++sleepers_;
 }
 
 void DriverThread::await_news(std::uint64_t seen, std::int64_t timeout_ns) {

@@ -10,10 +10,12 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <set>
 
 #include "tern/node/private_driver.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/posix/doorbell.hpp"
+#include "tern/platform/posix/loop_descriptor.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 
 namespace tern::node {
@@ -32,6 +34,7 @@ class DriverThread final : private Agent {
     [[nodiscard]] std::uint64_t news() const { return news_.load(); }
     /// It may return early, so that the caller can check its own timeouts.
     void await_news(std::uint64_t seen, std::int64_t timeout_ns);
+    void raise_at_news(const std::shared_ptr<platform::posix::LoopDescriptor>& descriptor);
     /// Ends the thread. The memory stays valid for clients that are still open.
     void stop();
 
@@ -81,6 +84,8 @@ class DriverThread final : private Agent {
     std::atomic<int> sleepers_{0};
     std::mutex mutex_;
     std::condition_variable has_news_;
+    std::set<std::weak_ptr<platform::posix::LoopDescriptor>, std::owner_less<>>
+        loops_;  // They count as sleepers.
     platform::AgentRunner runner_{*this, platform::make_idle_strategy("noop"), client::print_error};
 };
 

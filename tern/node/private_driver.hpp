@@ -25,6 +25,7 @@ class PrivateDriver {
     int invoke_driver() { return driver_->invoke(); }
     /// Whether anything but heartbeats has arrived since the last call.
     [[nodiscard]] bool has_received_data();
+    void hurry() { driver_->hurry(); }
     [[nodiscard]] bool has_publications() const;
 
   private:

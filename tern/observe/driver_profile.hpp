@@ -1,7 +1,7 @@
 #pragma once
 // Ways to run a media driver that set several of its properties at once (tern.driver.profile).
 //
-//     default      upstream's defaults: threads back off to parks of up to 1 ms when they are idle
+//     default      an idle driver sleeps until it is woken
 //     low-jitter   nobody parks for long, term buffers are reserved at once: burns CPU so that a
 //                  message that comes after a pause is not late (docs/performance.md)
 //

@@ -33,7 +33,10 @@ class Lingering {
     [[nodiscard]] bool should_yield(std::int64_t now_ns) noexcept {
         if (wait_begin_ns_ == kNotWaiting) wait_begin_ns_ = now_ns;
         return score_ >= kScoreNeeded && now_ns - wait_begin_ns_ < kShortWaitNs &&
-               now_ns >= crowded_until_ns_;
+               !is_crowded(now_ns);
+    }
+    [[nodiscard]] bool is_crowded(std::int64_t now_ns) const noexcept {
+        return now_ns < crowded_until_ns_;
     }
     void on_yield(std::int64_t begin_ns, std::int64_t end_ns) noexcept {
         if (end_ns - begin_ns <= kLongYieldNs) return;

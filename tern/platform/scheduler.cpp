@@ -68,6 +68,8 @@ class Scheduler::Lane final : private Agent {
             if (busy_ns_ >= kLoadStepNs && scheduler_.options_.spreading == Spreading::under_load)
                 report_load();
             idle_->reset();
+            worked_ns_ = now_ns_;
+            if (shared_bell_ != nullptr) shared_bell_->on_work();
         }
         if (!scheduler_.options_.may_sleep && tasks_ != 0) {
             if (work == 0) idle_->idle(0);
@@ -120,6 +122,12 @@ class Scheduler::Lane final : private Agent {
     static constexpr std::int64_t kPollIntervalNs = 200 * kNanosPerMicro;
     static constexpr std::int64_t kLoadStepNs = 2 * kNanosPerMilli;
     static constexpr std::int64_t kUnusedParkNs = 60 * kNanosPerSecond;
+    /// A new client that cannot ring waits at most this long for its first answer.
+    static constexpr std::int64_t kClientTickNs = 40 * kNanosPerMilli;
+    /// The bounds of the pause between two polls for such clients. Aeron's driver pauses for at
+    /// least a third of the time since its last work, from 50 us to 1 ms.
+    static constexpr std::int64_t kShortestPauseNs = 20 * kNanosPerMicro;
+    static constexpr std::int64_t kLongestPauseNs = 700 * kNanosPerMicro;
 
     void on_start() override {
         if (place_.cpu == kNoCpu) posix::unpin_thread();
@@ -160,7 +168,9 @@ class Scheduler::Lane final : private Agent {
     /// Returns the tasks for which a deadline has passed or a descriptor is readable.
     TaskSet find_due(bool is_nested) noexcept {
         if (!scheduler_.options_.may_sleep) return scheduler_.graph_.all();
-        if (events_.polls() == seen_polls_ && (has_idled_ || now_ns_ >= next_poll_ns_))
+        const bool has_clients = static_cast<bool>(scheduler_.options_.clients.bell);
+        if (events_.polls() == seen_polls_ &&
+            (has_idled_ || has_clients || now_ns_ >= next_poll_ns_))
             events_.poll();
         has_idled_ = false;
         TaskSet due = 0;
@@ -170,9 +180,10 @@ class Scheduler::Lane final : private Agent {
         }
         const bool is_spread = scheduler_.is_spread();
         if (is_spread) events_.ticks().note_activity();  // It cannot see that of the other threads.
+        const bool runs_all = has_clients || must_poll();
         const bool is_tick =
-            events_.ticks().begin_pass(now_ns_, !is_nested && !is_spread && !must_poll());
-        return is_tick || must_poll() ? scheduler_.graph_.all() : due;
+            events_.ticks().begin_pass(now_ns_, !is_nested && !is_spread && !runs_all);
+        return is_tick || runs_all ? scheduler_.graph_.all() : due;
     }
 
     [[nodiscard]] bool must_poll() const noexcept {
@@ -182,6 +193,7 @@ class Scheduler::Lane final : private Agent {
     void wait() {
         if (tasks_ == 0) return bell_.park(kUnusedParkNs);
         has_idled_ = true;
+        if (scheduler_.options_.clients.bell) return wait_for_clients();
         // A task is still ready here if another thread has not yet finished its duty cycle.
         if (must_poll() || (scheduler_.graph_.ready() & tasks_) != 0)
             return bell_.wait([this] { idle_->idle(0); });
@@ -189,6 +201,41 @@ class Scheduler::Lane final : private Agent {
         if (end_ns <= now_ns_) return;
         if (!lingering_.should_yield(now_ns_) || has_cpu_quota_ || scheduler_.is_spread())
             return bell_.park(end_ns - now_ns_);
+        yield();
+    }
+
+    void wait_for_clients() {
+        const Clients& clients = scheduler_.options_.clients;
+        shared_bell_ = own_ == 0 ? clients.bell() : nullptr;
+        if (shared_bell_ == nullptr || must_poll()) {
+            if (shared_bell_ != nullptr) shared_bell_->watch();
+            if (std::exchange(woken_, 0) != 0) events_.clear();  // An unread pipe would end parks.
+            return bell_.wait([this] { idle_->idle(0); });
+        }
+        const int pipe = shared_bell_->descriptor();
+        if (std::exchange(woken_, events_.number()) != events_.number()) events_.add(pipe);
+        std::int64_t pause_ns =
+            std::min(events_.ticks().begin_sleep(now_ns_), now_ns_ + kClientTickNs);
+        if (pause_ns <= now_ns_) return;
+        pause_ns -= now_ns_;
+        bool yields = lingering_.should_yield(now_ns_);
+        if (clients.need_polling()) {
+            const std::int64_t waited_ns = now_ns_ - worked_ns_;
+            yields = yields || (waited_ns < kShortestPauseNs && !lingering_.is_crowded(now_ns_));
+            pause_ns =
+                std::min(pause_ns, std::clamp(waited_ns / 8, kShortestPauseNs, kLongestPauseNs));
+        }
+        if (yields && !has_cpu_quota_) {
+            shared_bell_->watch();
+            return yield();
+        }
+        shared_bell_->sleep(pause_ns, [&](std::int64_t duration_ns) {
+            bell_.park(duration_ns);
+            return std::ranges::count(events_.ready(), pipe) > 0;
+        });
+    }
+
+    void yield() {
         posix::yield_thread();
         lingering_.on_yield(now_ns_, scheduler_.clock_.nano_time());
     }
@@ -203,6 +250,9 @@ class Scheduler::Lane final : private Agent {
     const bool has_cpu_quota_ = posix::cpu_quota().has_value();  // Yielding would use it up.
     TaskSet tasks_ = 0;                                          // in the latest pass
     std::int64_t now_ns_ = 0;
+    std::int64_t worked_ns_ = 0;
+    posix::SharedBell* shared_bell_ = nullptr;
+    std::uint64_t woken_ = 0;  // the number of the WakeSet that has the shared bell's pipe
     std::int64_t next_poll_ns_ = 0;
     std::uint64_t seen_polls_ = 0;
     bool has_idled_ = false;

@@ -21,6 +21,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/clock.hpp"
+#include "tern/platform/posix/shared_bell.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/task_graph.hpp"
 
@@ -35,6 +36,14 @@ class Scheduler {
 
     enum class Spreading : std::uint8_t { when_blocked, under_load, always };
 
+    /// For tasks that serve other processes. The owner's thread calls both functions.
+    struct Clients {
+        /// What the clients ring. While it returns null, the idle strategy waits instead.
+        std::function<posix::SharedBell*()> bell{};
+        /// Whether work can also arrive without a ring.
+        std::function<bool()> need_polling{};
+    };
+
     struct Options {
         std::vector<Task> tasks;
         std::vector<std::size_t> order;
@@ -44,6 +53,8 @@ class Scheduler {
         std::string idle_strategy = "backoff";  ///< for whenever a thread has to poll
         ErrorHandler error_handler{};           ///< for a thread that cannot be started or pinned
         std::int64_t (*cpu_time_ns)() noexcept = posix::thread_cpu_time_ns;
+        /// If they are set, every pass runs all tasks with all their duties.
+        Clients clients{};
     };
 
     Scheduler(Options options, const Clock& clock);

@@ -180,6 +180,9 @@ class Storage {
     /// Absolute, with links resolved as far as the path exists.
     [[nodiscard]] virtual std::string absolute(const std::string& path) = 0;
 
+    /// Whether its paths are those of the operating system, so that named pipes can stand beside
+    /// its files. Without them, a driver and its clients poll.
+    [[nodiscard]] virtual bool has_pipes() const noexcept { return false; }
     /// Returns a worker for a job that waits for this storage. If it returns null, the caller must
     /// run the job itself.
     [[nodiscard]] virtual std::unique_ptr<BackgroundWorker> make_worker(

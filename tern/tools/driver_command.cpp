@@ -78,7 +78,7 @@ std::string driver_help() {
     return fmt::format(
         "{}\n\n"
         "Profiles (also set with {}=NAME):\n"
-        "  default      Idle threads back off and park for up to 1 ms.\n"
+        "  default      An idle driver sleeps until a datagram or one of Tern's clients wakes it.\n"
         "  low-jitter   Trades CPU for lower tail latency. Agents spin on dedicated threads; with\n"
         "               fewer than 4 CPUs they share one thread that parks for at most 10 us.\n"
         "               Term buffers are preallocated.\n\n"

@@ -363,6 +363,11 @@ int ConsensusModule::Impl::run() {
     work += begin_election();
     if (core_.state() == ModuleState::snapshot)
         stores_.yield_to_snapshot(core_.snapshot_action().begin_ns);
+    if (core_.sessions.has_new_callers(core_.now_ns())) {
+        constexpr std::int64_t kConnectStepNs = 200'000;
+        slow_tick_deadline_ns_ = std::min(slow_tick_deadline_ns_, core_.now_ns() + kConnectStepNs);
+        core_.platform.clock.wake_by(slow_tick_deadline_ns_);
+    }
     if (work > 0) core_.platform.clock.note_activity();
     return work + heartbeat_work;
 }

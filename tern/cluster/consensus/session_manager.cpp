@@ -480,6 +480,16 @@ void SessionManager::on_sealed_reconnect(std::int64_t now_ns) noexcept {
         last_reconnect_ns_ = now_ns;
 }
 
+bool SessionManager::has_new_callers(std::int64_t now_ns) const noexcept {
+    constexpr std::size_t kFew = 16;
+    constexpr std::int64_t kNewNs = 10'000'000;
+    const auto has_new = [&](const Sessions& waiting) {
+        return !waiting.empty() && now_ns - waiting.back()->time_of_last_activity_ns < kNewNs;
+    };
+    return pending_.size() + turned_away_.size() <= kFew &&
+           (has_new(pending_) || has_new(turned_away_));
+}
+
 bool SessionManager::has_timed_out(const ClusterSession& session,
                                    std::int64_t now_ns) const noexcept {
     const bool is_missing = session.ingress_image_correlation_id == -1;

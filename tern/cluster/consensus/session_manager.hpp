@@ -95,6 +95,9 @@ class SessionManager {
     /// A service wants the session closed; only an active leader appends it at once.
     void on_service_close(std::int64_t session_id, bool may_append, const ClusterNow& now);
 
+    /// Whether a few clients have just asked to connect, and wait for the next slow tick.
+    [[nodiscard]] bool has_new_callers(std::int64_t now_ns) const noexcept;
+
     // Slow tick; all return work done.
     int process_turned_away(const ClusterNow& now);  ///< always
     int process_pending(const ClusterNow& now);      ///< leader, active

@@ -91,6 +91,8 @@ void QueryServer::close(std::int64_t id) {
 bool QueryServer::has_room(Reader& reader) {
     try {
         const auto* const publication = reader.publication.poll();
+        // The container reads the driver's answer at a tick.
+        if (publication == nullptr) clock_.wake_by(now_ns_ + (kNanosPerMilli / 4));
         return publication != nullptr && publication->available_window() > 0;
     } catch (const Error&) {
         return false;  // The driver has logged its refusal, and the client will connect again.

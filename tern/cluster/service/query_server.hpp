@@ -65,7 +65,7 @@ class QueryServer {
     int serve_delayed(Reader& reader);
     int send_confirmed(Reader& reader);
     bool send(Reader& reader, ConstBytes response);
-    [[nodiscard]] static bool has_room(Reader& reader);
+    [[nodiscard]] bool has_room(Reader& reader);
 
     client::Aeron& aeron_;
     platform::Clock& clock_;

@@ -16,7 +16,8 @@ inline constexpr int kCpusForThreads = 4;
 
 /// aeron.threading.mode: DEDICATED, as upstream's, or SHARED.
 void choose_driver_threads(Properties& properties, int cpus);
-/// That, and aeron.archive.threading.mode likewise.
+/// That, and aeron.archive.threading.mode: SHARED, which sleeps and borrows threads as it needs
+/// them, unless there are enough CPUs and a setting is meant for dedicated threads.
 void choose_archive_threads(Properties& properties, int cpus);
 /// tern.node.threading: `shared`, or `single`. Not where one of the modes above is set: somebody
 /// wants threads. Where that makes one thread that is not pinned, and there is a second CPU:

@@ -49,7 +49,11 @@ TEST(ThreadRoom, agents_of_driver_and_archive_share_a_thread_on_few_cpus) {
         Properties properties;
         choose_archive_threads(properties, cpus);
         EXPECT_EQ(properties.get("aeron.threading.mode", ""), mode);
-        EXPECT_EQ(properties.get("aeron.archive.threading.mode", ""), mode);
+        EXPECT_EQ(properties.get("aeron.archive.threading.mode", ""), "SHARED");
+        Properties pinned;
+        pinned.set("aeron.archive.recorder.cpu.affinity", "0");
+        choose_archive_threads(pinned, cpus);
+        EXPECT_EQ(pinned.get("aeron.archive.threading.mode", ""), mode);
     }
 }
 

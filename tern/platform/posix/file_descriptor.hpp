@@ -22,6 +22,8 @@ class FileDescriptor {
         if (fd_ >= 0) ::close(fd_);
         fd_ = -1;
     }
+    /// The caller becomes the owner.
+    void release() noexcept { fd_ = -1; }
     [[nodiscard]] int get() const noexcept { return fd_; }
     [[nodiscard]] bool valid() const noexcept { return fd_ >= 0; }
 

@@ -32,6 +32,7 @@ class PosixStorage final : public Storage {
     void sync_directory(const std::string& directory) override;
     [[nodiscard]] std::int64_t free_space(const std::string& path) override;
     [[nodiscard]] std::string absolute(const std::string& path) override;
+    [[nodiscard]] bool has_pipes() const noexcept override { return true; }
     [[nodiscard]] std::unique_ptr<BackgroundWorker> make_worker(const std::string& name,
                                                                 const BackgroundJob& job) override;
 };

@@ -27,12 +27,6 @@ timespec as_timespec(std::int64_t duration_ns) noexcept {
     return {.tv_sec = duration_ns / kNanosPerSecond, .tv_nsec = duration_ns % kNanosPerSecond};
 }
 
-bool poll_readable(int fd, std::int64_t duration_ns) noexcept {
-    pollfd question{.fd = fd, .events = POLLIN, .revents = 0};
-    const timespec duration = as_timespec(duration_ns);
-    return ::ppoll(&question, 1, &duration, nullptr) > 0;
-}
-
 /// epoll_pwait2 needs Linux 5.11, and a container may forbid it. Two calls then do its work.
 long await_events(int epoll, std::span<epoll_event> events, std::int64_t duration_ns) noexcept {
     static std::atomic<bool> has_pwait2{true};
@@ -49,6 +43,12 @@ long await_events(int epoll, std::span<epoll_event> events, std::int64_t duratio
 }
 
 }  // namespace
+
+bool poll_readable(int fd, std::int64_t duration_ns) noexcept {
+    pollfd question{.fd = fd, .events = POLLIN, .revents = 0};
+    const timespec duration = as_timespec(duration_ns);
+    return ::ppoll(&question, 1, &duration, nullptr) > 0;
+}
 
 WakeSet::Scope::Scope(WakeSet& set) noexcept : previous_(std::exchange(scoped_set, &set)) {}
 

@@ -14,6 +14,9 @@
 
 namespace tern::platform::posix {
 
+/// Waits for at most this long, and returns whether the descriptor is readable.
+bool poll_readable(int fd, std::int64_t duration_ns) noexcept;
+
 class WakeSet {
   public:
     /// Makes a set that of this thread, for the life of this object.

@@ -64,14 +64,14 @@ constexpr SettingMeaning kThreads[] = {
      "Selects a predefined group of driver settings: default or low-jitter. The low-jitter profile "
      "uses more CPU to reduce tail latency (see docs/performance.md)."},
     {"aeron.threading.mode",
-     "Selects the driver's threads: DEDICATED (three), SHARED_NETWORK (two), SHARED (one) or "
+     "Selects the driver's threads: DEDICATED (up to three), SHARED_NETWORK (two), SHARED (one) or "
      "INVOKER (none; the embedding program runs the driver). `tern node` uses tern.node.threading "
      "instead.",
      "DEDICATED; SHARED with fewer than 4 CPUs"},
     {"aeron.archive.threading.mode",
      "Selects the archive's threads: DEDICATED (three), SHARED (one) or INVOKER (none; the "
      "embedding program runs the archive). `tern node` uses tern.node.threading instead.",
-     "DEDICATED; SHARED with fewer than 4 CPUs"},
+     "SHARED; see docs/performance.md"},
     {"tern.node.data",
      "Sets a member's data directory, as --data does. The member then derives its directories, its "
      "endpoints and safe defaults (docs/cluster.md)."},
