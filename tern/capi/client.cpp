@@ -9,18 +9,21 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/handles.hpp"
 #include "tern/capi/request.hpp"
 #include "tern/capi/thread_buffers.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/client/waiter.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/client_driver.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/posix/loop_descriptor.hpp"
 
 namespace tern::capi {
 namespace {
@@ -44,6 +47,15 @@ bool check_client_settings(std::string_view settings, const platform::Platform& 
     }
     return needs_driver;
 }
+
+constexpr std::size_t kMaxCompletions = 1024;
+
+struct OwnedCompletions : tern_completions {
+    explicit OwnedCompletions(std::size_t most) : tern_completions{}, responses(most) {}
+
+    std::vector<KeptResponse> responses;
+    std::vector<tern_completion> views;
+};
 
 class Client final : public HandleObject {
   public:
@@ -100,10 +112,45 @@ class Client final : public HandleObject {
     std::int32_t poll(std::int64_t timeout_ns, tern_event& event) {
         auto lock = turns_.lock();
         return until(lock, timeout_ns, [&] {
-            return take(event, [&](const Event& each) {
-                return !each.is_result() || !awaited_.contains(each.id);
-            });
+            return take(event, [&](const Event& each) { return is_unclaimed(each); });
         });
+    }
+
+    [[nodiscard]] int descriptor() {
+        const auto lock = turns_.lock();
+        if (loop_) return loop_->get();
+        auto loop = std::make_shared<platform::posix::LoopDescriptor>();
+        if (own_aeron_) loop->add(waiter_.emplace(*own_aeron_).descriptor());
+        loop_ = std::move(loop);
+        return loop_->get();
+    }
+
+    /// Returns null if there is nothing to take.
+    tern_completions* take_all(std::int64_t timeout_ns) {
+        constexpr int kMaxCycles = 4;
+        auto lock = turns_.lock();
+        const auto unclaimed = [&](const Event& each) { return is_unclaimed(each); };
+        const auto has_any = [&] { return std::ranges::any_of(events_, unclaimed); };
+        if (loop_) rearm();
+        // Only a duty cycle without work has left nothing that came before the rearming.
+        int cycles = 0;
+        while (cycles < kMaxCycles && unread_bytes_ < kMaxUnreadEventBytes && do_work() > 0)
+            ++cycles;
+        const bool has_more = cycles == kMaxCycles || unread_bytes_ >= kMaxUnreadEventBytes;
+        until(lock, timeout_ns, has_any);
+        std::unique_ptr<OwnedCompletions> taken;
+        if (has_any()) {
+            taken = std::make_unique<OwnedCompletions>(std::min(events_.size(), kMaxCompletions));
+            for (KeptResponse& kept : taken->responses) {
+                if (auto event = extract(unclaimed))
+                    taken->views.push_back(
+                        {event->kind, event->id, kept.keep(std::move(event->response))});
+            }
+            static_cast<tern_completions&>(*taken) = {taken->views.data(), taken->views.size(),
+                                                      reconnects_};
+        }
+        if (loop_ && (has_more || has_any())) loop_->raise();
+        return taken.release();
     }
 
     std::int32_t send(ConstBytes message, std::int64_t timeout_ns) {
@@ -180,7 +227,7 @@ class Client final : public HandleObject {
             refuse_argument("call", "has not been begun");
         const auto forget = [entry = awaited_.insert(call)](auto* calls) { calls->erase(entry); };
         const std::unique_ptr<decltype(awaited_), decltype(forget)> awaiting(&awaited_, forget);
-        if (until(lock, timeout_ns, has_finished) != TERN_OK) return TERN_AGAIN;
+        if (until(lock, timeout_ns, has_finished, call) != TERN_OK) return TERN_AGAIN;
         if (take(result, [&](const Event& each) { return each.is_result() && each.id == call; }))
             return TERN_OK;
         refuse_argument("call", "has finished, and its result has already been taken");
@@ -239,24 +286,43 @@ class Client final : public HandleObject {
 
     void add(Event event) {
         unread_bytes_ += sizeof(Event) + event.response.bytes.size();
+        turns_.on_result(event.is_result() ? event.id : cluster::PollingTurns::kAnyResult);
         events_.push_back(std::move(event));
-        turns_.wake_others();
     }
 
-    /// Takes the first event that `is_wanted` accepts.
-    bool take(tern_event& result, const auto& is_wanted) {
+    /// Whether no thread waits for this event in particular.
+    [[nodiscard]] bool is_unclaimed(const Event& event) const {
+        return !event.is_result() || !awaited_.contains(event.id);
+    }
+
+    /// A separate driver wakes nobody when a publication connects or has room again.
+    void rearm() {
+        const bool polls = waiter_ && (calls_ ? calls_->pending() > 0 : !session_->is_connected());
+        loop_->rearm(polls ? kNanosPerMilli : platform::Ticks::kQuietIntervalNs);
+        waiter_ ? waiter_->rearm() : driver_->raise_at_news(loop_);
+    }
+
+    /// Removes the first event that `is_wanted` accepts.
+    std::optional<Event> extract(const auto& is_wanted) {
         const auto event = std::ranges::find_if(events_, is_wanted);
-        if (event == events_.end()) return false;
+        if (event == events_.end()) return std::nullopt;
         Event taken = std::move(*event);
         event == events_.begin() ? events_.pop_front() : static_cast<void>(events_.erase(event));
         unread_bytes_ -= sizeof(Event) + taken.response.bytes.size();
-        const tern_response& response = taken_.of_this_thread().keep(std::move(taken.response));
-        result = {taken.kind, response.status, taken.id, response.bytes};
+        return taken;
+    }
+
+    bool take(tern_event& result, const auto& is_wanted) {
+        auto taken = extract(is_wanted);
+        if (!taken) return false;
+        const tern_response& response = taken_.of_this_thread().keep(std::move(taken->response));
+        result = {taken->kind, response.status, taken->id, response.bytes};
         return true;
     }
 
     /// Works until `attempt` succeeds. Even without a timeout, it works once.
-    std::int32_t until(Lock& lock, std::int64_t timeout_ns, const auto& attempt) {
+    std::int32_t until(Lock& lock, std::int64_t timeout_ns, const auto& attempt,
+                       std::uint64_t result = cluster::PollingTurns::kAnyResult) {
         if (attempt()) return TERN_OK;
         const std::int64_t begin_ns = timeout_ns > 0 ? platform_.clock.nano_time() : 0;
         for (int work = do_work() + 1;; work = do_work()) {
@@ -265,10 +331,10 @@ class Client final : public HandleObject {
             std::int64_t left_ns = timeout_ns < 0 ? INT64_MAX : timeout_ns;
             if (!is_done && timeout_ns > 0) left_ns -= platform_.clock.nano_time() - begin_ns;
             if (is_done || left_ns <= 0) {
-                turns_.wake_others();
+                turns_.hand_over();
                 return is_done ? TERN_OK : TERN_AGAIN;
             }
-            turns_.wait(lock, left_ns, [&] { idle_(work, left_ns); });
+            turns_.wait(lock, left_ns, result, [&] { idle_(work, left_ns); });
         }
     }
 
@@ -313,6 +379,8 @@ class Client final : public HandleObject {
     // Each of these uses those above it. Exactly one of the last two is set.
     std::optional<node::ClientDriver> driver_;
     std::unique_ptr<client::Aeron> own_aeron_;
+    std::optional<client::Waiter> waiter_;
+    std::shared_ptr<platform::posix::LoopDescriptor> loop_;
     std::optional<cluster::AsyncClusterClient> session_;
     std::optional<cluster::ExactlyOnceClient> calls_;
 };
@@ -388,6 +456,24 @@ std::int32_t tern_client_begin_request(tern_client client, const tern_request* r
         return InUse<Client>(client)->begin_call(checked_request(request), timeout_ns,
                                                  required(id, "id"));
     });
+}
+
+std::int32_t tern_client_take(tern_client client, std::int64_t timeout_ns,
+                              tern_completions** taken) {
+    return guarded([&]() -> std::int32_t {
+        required(taken, "taken") = nullptr;
+        *taken = InUse<Client>(client)->take_all(timeout_ns);
+        return *taken != nullptr ? TERN_OK : TERN_AGAIN;
+    });
+}
+
+void tern_completions_free(tern_completions* taken) {
+    delete static_cast<OwnedCompletions*>(taken);
+}
+
+std::int32_t tern_client_descriptor(tern_client client, int* descriptor) {
+    return guarded(
+        [&] { required(descriptor, "descriptor") = InUse<Client>(client)->descriptor(); });
 }
 
 std::int32_t tern_client_last_response(tern_client client, tern_response* response) {

@@ -11,6 +11,7 @@
 #include "tern/capi/testing/scripted_service.hpp"
 #include "tern/node/member_list.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/platform/posix/wake_set.hpp"
 
 namespace tern::capi {
 namespace {
@@ -112,6 +113,33 @@ TEST_F(CMember, ServesBothKindsOfClientAndStopsFromAnotherThread) {
     const std::jthread stopper([&] { tern_member_stop(member_); });
     EXPECT_EQ(wait(), TERN_OK);
     EXPECT_EQ(exit_code_, 0);
+}
+
+TEST_F(CMember, AnEventLoopTakesResultsThatOutliveTheirClient) {
+    start();
+    int count = 0;
+    for (const std::string& settings : {std::string(), "aeron.dir=" + directory_ + "/aeron"}) {
+        ASSERT_EQ(open_client(true, settings.c_str()), TERN_OK);
+        int descriptor = -1;
+        ASSERT_EQ(tern_client_descriptor(client_, &descriptor), TERN_OK);
+        std::vector<std::unique_ptr<tern_completions, decltype(&tern_completions_free)>> results;
+        for (std::uint64_t id = 0; id < 20;) {
+            ASSERT_EQ(tern_client_begin_call(client_, "a", 1, 0, &id), TERN_OK);
+            tern_completions* taken = nullptr;
+            while (tern_client_take(client_, 0, &taken) == TERN_AGAIN)
+                ASSERT_TRUE(platform::posix::poll_readable(descriptor, kMemberPatienceNs));
+            ASSERT_NE(taken, nullptr) << tern_last_error();
+            results.emplace_back(taken, tern_completions_free);
+            EXPECT_EQ(taken->items[0].id, id);
+        }
+        EXPECT_THAT(tern_client_take(client_, 0, nullptr), FailsWith(TERN_ERROR_ARGUMENT, "taken"));
+        EXPECT_EQ(tern_close(client_), TERN_OK);
+        for (const auto& taken : results) {
+            ASSERT_EQ(taken->count, 1U);
+            EXPECT_EQ(taken->items[0].kind, TERN_EVENT_RESULT);
+            EXPECT_EQ(text_of(taken->items[0].response.bytes), std::to_string(++count));
+        }
+    }
 }
 
 TEST_F(CMember, AFailedCallbackEndsTheMemberAndItsMessageIsNotSkipped) {

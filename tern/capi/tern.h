@@ -493,6 +493,31 @@ int32_t tern_client_begin_request(tern_client client, const tern_request* reques
 /// The whole response for the event that this thread took last. The event's bytes stay valid.
 int32_t tern_client_last_response(tern_client client, tern_response* response);
 
+// ---- Completions --------------------------------------------------------------------------------
+
+typedef struct tern_completion {
+    int32_t kind;  ///< a tern_event_kind
+    uint64_t id;   ///< as in tern_event
+    tern_response response;
+} tern_completion;
+
+/// It belongs to the caller, and not to a thread. It stays valid after its client has closed.
+typedef struct tern_completions {
+    const tern_completion* items;
+    size_t count;
+    uint64_t reconnects;  ///< as from tern_client_reconnects()
+} tern_completions;
+
+/// Sends what has been begun, and takes up to 1,024 events in their order. If there are none within
+/// the timeout, it returns TERN_AGAIN and sets `*taken` to null.
+int32_t tern_client_take(tern_client client, int64_t timeout_ns, tern_completions** taken);
+/// Any thread may call it. It ignores null.
+void tern_completions_free(tern_completions* taken);
+/// A descriptor for an event loop, which the client owns and closes. Call tern_client_take() with a
+/// timeout of 0 whenever it is readable, and after beginning requests. It is also readable at least
+/// every 100 ms, which keeps the session alive.
+int32_t tern_client_descriptor(tern_client client, int* descriptor);
+
 // ---- Test kit: one service, with no cluster -----------------------------------------------------
 
 // Callbacks run on the calling thread. Before a function returns, the harness delivers offered

@@ -218,10 +218,10 @@ impl PlainClient {
 }
 
 #[derive(Debug)]
-struct Connection(Handle);
+pub(crate) struct Connection(Handle);
 
 impl Connection {
-    fn open(members: &str, options: &ClientOptions, exactly_once: bool) -> Result<Self> {
+    pub(crate) fn open(members: &str, options: &ClientOptions, exactly_once: bool) -> Result<Self> {
         let members = ffi::c_string("the list of members", members)?;
         let settings = ffi::c_string("the settings", options.settings.as_str())?;
         let options = sys::tern_client_options {
@@ -240,7 +240,7 @@ impl Connection {
         Handle::open(|out| unsafe { sys::tern_client_open(&options, out) }).map(Self)
     }
 
-    fn raw(&self) -> sys::tern_client {
+    pub(crate) fn raw(&self) -> sys::tern_client {
         self.0.raw()
     }
 

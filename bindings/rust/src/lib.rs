@@ -6,6 +6,7 @@
 
 #![warn(missing_docs, missing_debug_implementations)]
 
+mod async_client;
 mod callbacks;
 mod client;
 mod context;
@@ -24,6 +25,7 @@ mod store;
 #[allow(dead_code, non_camel_case_types)]
 mod sys;
 
+pub use async_client::AsyncClient;
 pub use client::{CallId, Client, ClientOptions, Event, FollowEvents, PlainClient, PlainEvent};
 pub use context::{Context, Session};
 pub use error::{Error, ErrorKind, Refusal, Result};

@@ -522,6 +522,36 @@ extern "C" {
 extern "C" {
     pub fn tern_client_last_response(client: tern_client, response: *mut tern_response) -> i32;
 }
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_completion {
+    pub kind: i32,
+    pub id: u64,
+    pub response: tern_response,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_completions {
+    pub items: *const tern_completion,
+    pub count: usize,
+    pub reconnects: u64,
+}
+extern "C" {
+    pub fn tern_client_take(
+        client: tern_client,
+        timeout_ns: i64,
+        taken: *mut *mut tern_completions,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_completions_free(taken: *mut tern_completions);
+}
+extern "C" {
+    pub fn tern_client_descriptor(
+        client: tern_client,
+        descriptor: *mut ::std::os::raw::c_int,
+    ) -> i32;
+}
 extern "C" {
     pub fn tern_harness_open(
         service: *const tern_service,

@@ -92,8 +92,8 @@ class ExactlyOnceClient::Impl {
         std::optional<QueryError> error;
     };
 
-    void wait(PollingTurns::Lock& lock, int work) {
-        turns_.wait(lock, INT64_MAX, [&] { idle_(work); });
+    void wait(PollingTurns::Lock& lock, int work, std::uint64_t result = PollingTurns::kAnyResult) {
+        turns_.wait(lock, INT64_MAX, result, [&] { idle_(work); });
     }
     CallOptions intercept(CallOptions options);
     void intercept(EgressListener& listener);
@@ -231,15 +231,16 @@ QueryReply ExactlyOnceClient::Impl::read(const ServiceQuery& query, PollingTurns
     }
     const auto outcome = std::make_shared<QueryOutcome>();
     awaited_queries_.emplace(*id, outcome);
-    for (int work = poll(); !outcome->reply && !outcome->error; work = poll()) wait(lock, work);
-    turns_.wake_others();
+    for (int work = poll(); !outcome->reply && !outcome->error; work = poll())
+        wait(lock, work, *id);
+    turns_.hand_over();
     if (outcome->error) throw QueryError(*outcome->error);
     return std::move(outcome->reply).value();
 }
 
 void ExactlyOnceClient::Impl::on_query_result(const QueryResult& result) {
     ++results_;
-    turns_.wake_others();
+    turns_.on_result(result.id);
     if (const auto awaited = awaited_queries_.extract(result.id); !awaited) {
         if (on_query_result_) on_query_result_(result);
     } else if (result.status == QueryStatus::ok) {
@@ -267,9 +268,10 @@ std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttribut
         wait(lock, poll());
     }
     const auto outcome = std::make_shared<Outcome>();
-    awaited_.emplace(add(command, attributes).value(), outcome);
-    for (int work = poll(); !outcome->status; work = poll()) wait(lock, work);
-    turns_.wake_others();
+    const CallId id = add(command, attributes).value();
+    awaited_.emplace(id, outcome);
+    for (int work = poll(); !outcome->status; work = poll()) wait(lock, work, id);
+    turns_.hand_over();
     if (*outcome->status != CallStatus::ok)
         throw CallError(outcome->error, *outcome->status, outcome->refusal, outcome->reply);
     return std::move(outcome->reply);
@@ -277,7 +279,7 @@ std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttribut
 
 void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
     ++results_;
-    turns_.wake_others();
+    turns_.on_result(result.id);
     if (result.status == CallStatus::ok) sole_member_.reset();
     if (const auto awaited = awaited_.extract(result.id)) {
         *awaited.mapped() = {result.status, std::string(as_text(result.reply)),
@@ -307,7 +309,7 @@ int ExactlyOnceClient::Impl::poll() {
 void ExactlyOnceClient::Impl::await_result(PollingTurns::Lock& lock) {
     const std::uint64_t before = results_;
     for (int work = poll(); results_ == before && pending() > 0; work = poll()) wait(lock, work);
-    turns_.wake_others();
+    turns_.hand_over();
 }
 
 void ExactlyOnceClient::Impl::open_session() {

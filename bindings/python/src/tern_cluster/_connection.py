@@ -4,7 +4,7 @@ import collections
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ._abi import Data, Handle, check, copy_bytes, to_bytes, to_c_string
+from ._abi import CData, Data, Handle, check, copy_bytes, to_bytes, to_c_string
 from ._native import ffi, lib
 from ._requests import Request, Response, copy_response
 
@@ -42,7 +42,7 @@ class Inbox:
 
 
 class Connection:
-    """`call_timeout_ns` is None for a plain client. Each method serves one thread at a time."""
+    """`call_timeout_ns` is None for a plain client. One thread at a time may take events."""
 
     def __init__(
         self,
@@ -68,9 +68,7 @@ class Connection:
         handle = ffi.new("tern_client*")
         check(lib.tern_client_open(options, handle))
         self._handle = Handle(handle[0], "client")
-        self._event = ffi.new("tern_event*")
-        self._response = ffi.new("tern_response*")
-        self._call = ffi.new("uint64_t*")
+        self._taken = ffi.new("tern_completions**")
         self._reconnects = ffi.new("uint64_t*")
 
     def connect(self, timeout_ns: int) -> bool:
@@ -81,24 +79,28 @@ class Connection:
 
     def begin_call(self, request: Request | bytes, timeout_ns: int) -> int | None:
         """Returns the call's id, or None if too many calls are unfinished."""
-        handle = self._handle.value
+        handle, call = self._handle.value, ffi.new("uint64_t*")
         if isinstance(request, Request):
-            status = lib.tern_client_begin_request(handle, request.raw, timeout_ns, self._call)
+            status = lib.tern_client_begin_request(handle, request.raw, timeout_ns, call)
         else:
-            status = lib.tern_client_begin_call(
-                handle, request, len(request), timeout_ns, self._call
-            )
-        return self._call[0] if check(status) else None
+            status = lib.tern_client_begin_call(handle, request, len(request), timeout_ns, call)
+        return call[0] if check(status) else None
 
-    def poll(self, timeout_ns: int) -> Event | None:
-        event = self._event
-        if not check(lib.tern_client_poll(self._handle.value, timeout_ns, event)):
-            return None
-        is_query = event.kind == lib.TERN_EVENT_QUERY_RESULT
-        if not is_query and event.status == lib.TERN_CALL_OK:
-            return Event(event.kind, event.id, Response(copy_bytes(event.bytes)))
-        check(lib.tern_client_last_response(self._handle.value, self._response))
-        return Event(event.kind, event.id, copy_response(self._response, is_query))
+    def take(self, timeout_ns: int) -> list[Event]:
+        """Sends what has been begun, and returns the events that have arrived."""
+        if not check(lib.tern_client_take(self._handle.value, timeout_ns, self._taken)):
+            return []
+        taken = self._taken[0]
+        try:
+            return [_copy_event(item) for item in taken.items[0 : taken.count]]
+        finally:
+            lib.tern_completions_free(taken)
+
+    def descriptor(self) -> int:
+        """It is readable whenever take() should run."""
+        descriptor = ffi.new("int*")
+        check(lib.tern_client_descriptor(self._handle.value, descriptor))
+        return int(descriptor[0])
 
     def has_reconnected(self) -> bool:
         """Whether it has got a new session or a new leader since the last time that it said so."""
@@ -108,6 +110,14 @@ class Connection:
 
     def close(self) -> None:
         self._handle.close()
+
+
+def _copy_event(item: CData) -> Event:
+    kind, response = item.kind, item.response
+    is_query = kind == lib.TERN_EVENT_QUERY_RESULT
+    if not is_query and response.status == lib.TERN_CALL_OK:
+        return Event(kind, item.id, Response(copy_bytes(response.bytes)))
+    return Event(kind, item.id, copy_response(response, is_query))
 
 
 def _format_settings(settings: Mapping[str, str]) -> str:

@@ -22,13 +22,6 @@ from ._requests import (
 from .errors import ClosedError, NotAppliedError, OutcomeUnknownError, StateError
 from .events import Cursor, EventStatus, QueryReply, ServiceEvent
 
-# The library has no file descriptor to wait on, so the event loop polls it: continuously for a
-# moment after any progress, then on a timer.
-_SPIN_SECONDS = 0.0005
-_WAITING_POLL_SECONDS = 0.001
-_IDLE_POLL_SECONDS = 0.1  # often enough to keep the session alive
-_MAX_EVENTS_PER_POLL = 1024  # so that other tasks get to run
-
 _Pending = tuple[Request | bytes, asyncio.Future[Response]]
 
 
@@ -55,10 +48,9 @@ class AsyncClient:
         self._in_flight: dict[int, _Pending] = {}
         self._inbox = Inbox()
         self._inbox_changed = asyncio.Event()
-        self._receivers = 0
         self._loop: asyncio.AbstractEventLoop | None = None
+        self._descriptor = self._connection.descriptor()
         self._next_poll: asyncio.Handle | None = None
-        self._spin_until = 0.0
         self._closed_because: str | None = None
 
     async def call(self, command: Data, *, key: Data | None = None, sequence: int = 0) -> bytes:
@@ -116,16 +108,12 @@ class AsyncClient:
 
     async def receive(self) -> bytes:
         """Returns the next message that is not a reply. Such messages arrive at most once."""
-        self._receivers += 1
-        try:
-            self._wake()
-            while not self._inbox:
-                self._inbox_changed.clear()
-                await self._inbox_changed.wait()
-                self._wake()
-            return self._inbox.take()
-        finally:
-            self._receivers -= 1
+        self._attach()
+        while not self._inbox:
+            self._inbox_changed.clear()
+            await self._inbox_changed.wait()
+            self._attach()
+        return self._inbox.take()
 
     async def close(self) -> None:
         """Closes the session. Unfinished calls raise OutcomeUnknownError or NotAppliedError."""
@@ -140,48 +128,48 @@ class AsyncClient:
         await self.close()
 
     def _request(self, request: Request | bytes) -> asyncio.Future[Response]:
-        reply: asyncio.Future[Response] = self._wake().create_future()
+        loop = self._attach()
+        reply: asyncio.Future[Response] = loop.create_future()
         self._queued.append((request, reply))
+        # A lone request leaves at once. Others wait for those of the same iteration of the loop.
+        if self._next_poll is None and self._in_flight:
+            self._next_poll = loop.call_soon(self._poll, loop)
+        elif self._next_poll is None:
+            self._poll(loop)
         return reply
 
-    def _wake(self) -> asyncio.AbstractEventLoop:
-        """Makes the next iteration of the event loop poll."""
+    def _attach(self) -> asyncio.AbstractEventLoop:
         if self._closed_because is not None:
             raise ClosedError(self._closed_because)
         loop = asyncio.get_running_loop()
-        if self._loop not in (None, loop):
+        if self._loop is None:
+            loop.add_reader(self._descriptor, self._poll, loop)
+            self._loop = loop
+        if self._loop is not loop:
             raise StateError("this AsyncClient belongs to another event loop; open one per loop")
-        self._loop = loop
-        if isinstance(self._next_poll, asyncio.TimerHandle):
-            self._next_poll.cancel()
-            self._next_poll = None
-        if self._next_poll is None:
-            self._next_poll = loop.call_soon(self._poll, loop)
         return loop
 
     def _poll(self, loop: asyncio.AbstractEventLoop) -> None:
+        if self._next_poll is not None:
+            self._next_poll.cancel()
+            self._next_poll = None
         try:
-            work = self._begin_calls() + self._take_events()
+            self._begin_calls()
+            events = self._connection.take(0)
+            for event in events:
+                self._deliver(event)
+            if events and self._queued:
+                self._next_poll = loop.call_soon(self._poll, loop)
             if self._on_reconnect is not None and self._connection.has_reconnected():
                 loop.call_soon(self._on_reconnect)
         except BaseException as error:
             # A result may have been lost, so no caller may be left waiting for one.
             self._shut_down(f"the client was closed by {error!r}")
             self._connection.close()
-            if isinstance(error, Exception):
-                return
-            raise
-        if work:
-            self._spin_until = loop.time() + _SPIN_SECONDS
-        if loop.time() < self._spin_until:
-            self._next_poll = loop.call_soon(self._poll, loop)
-        elif self._queued or self._in_flight or self._receivers:
-            self._next_poll = loop.call_later(_WAITING_POLL_SECONDS, self._poll, loop)
-        else:
-            self._next_poll = loop.call_later(_IDLE_POLL_SECONDS, self._poll, loop)
+            if not isinstance(error, Exception):
+                raise
 
-    def _begin_calls(self) -> int:
-        count = 0
+    def _begin_calls(self) -> None:
         while self._queued:
             request, reply = self._queued[0]
             if not reply.cancelled():
@@ -193,16 +181,6 @@ class AsyncClient:
                 except ValueError as error:
                     reply.set_exception(error)
             self._queued.popleft()
-            count += 1
-        return count
-
-    def _take_events(self) -> int:
-        for count in range(_MAX_EVENTS_PER_POLL):
-            event = self._connection.poll(0)
-            if event is None:
-                return count
-            self._deliver(event)
-        return _MAX_EVENTS_PER_POLL
 
     def _deliver(self, event: Event) -> None:
         if event.kind == lib.TERN_EVENT_MESSAGE:
@@ -219,6 +197,8 @@ class AsyncClient:
 
     def _shut_down(self, reason: str) -> None:
         self._closed_because = reason
+        if self._loop is not None:
+            self._loop.remove_reader(self._descriptor)
         if self._next_poll is not None:
             self._next_poll.cancel()
         for request, reply in self._in_flight.values():

@@ -6,7 +6,15 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from typing import Self, TypeVar
 
-from ._abi import Data, decode, to_bytes, to_positive_nanos, wait_slices
+from ._abi import (
+    NANOS_PER_SECOND,
+    WAIT_SLICE_NS,
+    Data,
+    decode,
+    to_bytes,
+    to_positive_nanos,
+    wait_slices,
+)
 from ._connection import Connection, Event, Inbox
 from ._native import lib
 from ._requests import Reader, Request, Response, call_request, events_request, unfinished_error
@@ -26,6 +34,9 @@ class _BlockingClient(abc.ABC):
         self._on_reconnect = on_reconnect
         self._changed = threading.Condition()  # reentrant, so that a signal handler can close()
         self._poller: int | None = None
+        # Each thread that waits for a call sleeps on a lock of its own, so that only it is woken.
+        self._sleepers: dict[int, threading.Lock] = {}
+        self._heir: int | None = None  # the call whose thread has been woken to poll
         self._closing = False
 
     def close(self) -> None:
@@ -52,30 +63,41 @@ class _BlockingClient(abc.ABC):
 
     def _await(self, take: Callable[[], _T | None], timeout: float | None) -> _T | None:
         """Returns the first result of `take`, which runs under the lock, or None at the timeout."""
-        for slice_ns in self._slices(timeout):
+        try:
+            for slice_ns in self._slices(timeout):
+                with self._changed:
+                    if (result := take()) is not None:
+                        return result
+                    if not self._may_poll():
+                        self._changed.wait(slice_ns / NANOS_PER_SECOND)
+                        continue
+                    self._poller = threading.get_ident()
+                self._poll(slice_ns)
             with self._changed:
-                if (result := take()) is not None:
-                    return result
-                if not self._may_poll():
-                    self._changed.wait(slice_ns / 1e9)
-                    continue
-                self._poller = threading.get_ident()
-            self._poll(slice_ns)
+                return take()
+        finally:
+            self._hand_over()
+
+    def _hand_over(self) -> None:
+        """If nobody polls or is about to, it wakes the thread with the newest call."""
         with self._changed:
-            return take()
+            if self._sleepers and self._poller is None and self._heir is None:
+                self._heir, bell = self._sleepers.popitem()
+                bell.release()
 
     def _poll(self, timeout_ns: int) -> None:
-        event = None
+        events: list[Event] = []
         try:
-            event = self._connection.poll(timeout_ns)
+            events = self._connection.take(timeout_ns)
             has_reconnected = self._on_reconnect and self._connection.has_reconnected()
         finally:
             with self._changed:
                 self._poller = None
                 self._changed.notify_all()
-                if event is not None:
+                for event in events:
                     self._deliver(event)
         if has_reconnected and self._on_reconnect:
+            self._hand_over()
             self._on_reconnect()
 
     @abc.abstractmethod
@@ -107,7 +129,8 @@ class Client(_BlockingClient, Reader):
         super().__init__(Connection(endpoints, settings, credentials, timeout_ns), on_reconnect)
         self._timeout = timeout
         self._inbox = Inbox()
-        self._results: dict[int, Event | None] = {}  # for the calls that a thread is waiting for
+        self._results: dict[int, Response] = {}
+        self._interrupted: set[int] = set()  # unfinished calls that no thread waits for
 
     def call(self, command: Data, *, key: Data | None = None, sequence: int = 0) -> bytes:
         """Returns the reply, which is empty if the service gave none, or raises a CallError.
@@ -130,25 +153,59 @@ class Client(_BlockingClient, Reader):
             after = response.cursor
 
     def _request(self, request: Request | bytes) -> Response:
-        call = self._await(lambda: self._begin(request), self._timeout)
+        call = None if self._closing else self._connection.begin_call(request, 0)
+        if call is None:
+            call = self._await(lambda: self._connection.begin_call(request, 0), self._timeout)
         if call is None:
             raise unfinished_error(
                 request, NotAppliedError("the call timed out behind too many unfinished calls")
             )
         try:
-            # The library ends each call at its timeout.
-            while (result := self._await(lambda: self._results[call], None)) is None:
-                pass
+            response = self._await_result(call)
         except Error as error:
             raise unfinished_error(
                 request, OutcomeUnknownError(f"the call was abandoned: {error}")
             ) from error
+        if response.error:
+            raise response.error
+        return response
+
+    def _await_result(self, call: int) -> Response:
+        """The library ends each call at its timeout."""
+        response = None
+        try:
+            while (response := self._results.pop(call, None)) is None:
+                self._poll_or_sleep(call)
+            return response
         finally:
             with self._changed:
-                del self._results[call]
-        if failure := result.response.error:
-            raise failure
-        return result.response
+                self._stop_sleeping(call)
+                if response is None and self._results.pop(call, None) is None:
+                    self._interrupted.add(call)
+                self._hand_over()
+
+    def _poll_or_sleep(self, call: int) -> None:
+        bell = None
+        with self._changed:
+            self._stop_sleeping(call)
+            if call in self._results:
+                return
+            if self._closing:
+                raise ClosedError("the client is closed")
+            if self._may_poll():
+                self._poller = threading.get_ident()
+            else:
+                bell = self._sleepers[call] = threading.Lock()
+                bell.acquire()
+        if bell is None:
+            self._poll(WAIT_SLICE_NS)
+        else:
+            bell.acquire(timeout=WAIT_SLICE_NS / NANOS_PER_SECOND)
+
+    def _stop_sleeping(self, call: int) -> None:
+        self._sleepers.pop(call, None)
+        if self._heir == call:
+            self._heir = None
 
     def receive(self, timeout: float | None = None) -> bytes:
         """Returns the next message that is not a reply, such as an answer from a timer.
@@ -160,17 +217,15 @@ class Client(_BlockingClient, Reader):
             raise TimeoutError(f"no message arrived within {timeout} s")
         return message
 
-    def _begin(self, request: Request | bytes) -> int | None:
-        call = self._connection.begin_call(request, 0)
-        if call is not None:
-            self._results[call] = None
-        return call
-
     def _deliver(self, event: Event) -> None:
         if event.kind == lib.TERN_EVENT_MESSAGE:
             self._inbox.put(event.response.data)
-        elif event.id in self._results:  # Otherwise the call was interrupted.
-            self._results[event.id] = event
+        elif event.id in self._interrupted:
+            self._interrupted.remove(event.id)
+        else:
+            self._results[event.id] = event.response
+            if bell := self._sleepers.pop(event.id, None):
+                bell.release()
 
 
 class PlainClient(_BlockingClient):

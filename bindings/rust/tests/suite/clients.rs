@@ -1,9 +1,13 @@
 //! Both clients, against a member in this process or against none.
 
+use std::future::Future;
+use std::pin::pin;
+use std::sync::{mpsc, Arc};
+use std::task::{self, Poll, Wake, Waker};
 use std::time::Duration;
 
+use tern::{AsyncClient, PlainClient, PlainEvent, Result, StateMachine};
 use tern::{CallId, Client, ClientOptions, Context, ErrorKind, Event, LoadResult, Member};
-use tern::{PlainClient, PlainEvent, Result, StateMachine};
 
 use crate::support::{assert_error, wait_for, Site, PATIENCE};
 
@@ -74,6 +78,49 @@ fn threads_that_share_a_client_get_their_own_replies() -> Result<()> {
         client.call_shared("leave").unwrap();
         (client.reconnects().unwrap() > 0).then_some(())
     });
+    Ok(())
+}
+
+/// The smallest executor: it polls a future only after its waker has been called.
+fn block_on<T>(future: impl Future<Output = T>) -> T {
+    struct Bell(mpsc::Sender<()>);
+    impl Wake for Bell {
+        fn wake(self: Arc<Self>) {
+            let _ = self.0.send(());
+        }
+    }
+    let (sender, receiver) = mpsc::channel();
+    let (waker, mut future) = (Arc::new(Bell(sender)).into(), pin!(future));
+    loop {
+        match future.as_mut().poll(&mut task::Context::from_waker(&waker)) {
+            Poll::Ready(output) => return output,
+            Poll::Pending => receiver.recv_timeout(PATIENCE).expect("nobody woke the future"),
+        }
+    }
+}
+
+#[test]
+fn futures_get_their_own_replies_although_few_may_be_unfinished() -> Result<()> {
+    fn sendable<T: Send>(future: T) -> T {
+        future
+    }
+    let site = Site::new(1);
+    let _member = Member::start(|| Chatty, site.flags(0))?;
+    let options = ClientOptions { max_calls: 2, ..Default::default() };
+    let client = &AsyncClient::with_options(&site.members, &options)?;
+    let _ = pin!(client.call("dropped")).poll(&mut task::Context::from_waker(Waker::noop()));
+    std::thread::scope(|scope| {
+        for thread in 0..8 {
+            scope.spawn(move || {
+                for command in (0..100).map(|call| format!("{thread} {call}")) {
+                    let reply = block_on(sendable(client.call(&command)));
+                    assert_eq!(reply.unwrap(), command.as_bytes());
+                }
+            });
+        }
+    });
+    assert_error(block_on(client.call(vec![0; 32 << 20])), ErrorKind::NotApplied, &[]);
+    assert_error(block_on(client.query("")), ErrorKind::NotAnswered, &[]);
     Ok(())
 }
 
