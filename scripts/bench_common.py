@@ -81,10 +81,12 @@ class Members:
         self._stack = stack
         self._ready_timeout_s = ready_timeout_s
 
-    def start_tern(self, program: Sequence[str | Path]) -> None:
+    def start_tern(
+        self, program: Sequence[str | Path], more: Callable[[int], list[str]] = lambda _: []
+    ) -> None:
         def command(i: int) -> list[str | Path]:
             own = [f"--data={self.data}/{i}", f"--id={i}", f"-Daeron.dir={self._memory}/{i}"]
-            return [*program, *own, f"--members={self.addresses}"]
+            return [*program, *own, *more(i), f"--members={self.addresses}"]
 
         self.start(command)
 

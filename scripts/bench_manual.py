@@ -93,6 +93,9 @@ SECTIONS = {
         "--rounds=1 --warm-up=0 --seconds=0.1",
         tables.by_row,
     ),
+    "interfaces": Section(
+        "interfaces --json", "--rounds=5", "--rounds=1 --seconds=0.1", tables.by_row
+    ),
     "network": Section(
         "network --json",
         "--rounds=5 --messages=50000 --warm-up=30000",
@@ -154,6 +157,7 @@ def run_bench(tern: str, name: str, *options: str) -> str:
     program = {
         "links": [sys.executable, f"{ROOT}/scripts/bench_links.py", f"--tern={tern}"],
         "paced": [sys.executable, f"{ROOT}/scripts/bench_paced.py"],
+        "interfaces": [sys.executable, f"{ROOT}/scripts/bench_interfaces.py"],
         "store": [sys.executable, f"{ROOT}/scripts/bench_store.py"],
         "store-size": [sys.executable, f"{ROOT}/scripts/bench_store_size.py"],
         "http": [f"{PEERS}/bench", f"--tern={tern}", *peers],

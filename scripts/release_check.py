@@ -254,11 +254,18 @@ def generated(tier: Tier) -> None:
     tier.step("Java and Python", "tests/http/generated/check", "build/debug/bin")
 
 
+def cclient(tier: Tier) -> None:
+    """Aeron's C client on Tern's driver."""
+    tier.build("debug", "tern")
+    tier.step("round trips", "tests/interop/c/check", "build/debug/bin/tern")
+
+
 def bench(tier: Tier) -> None:
     """Checks only that the benchmarks still run."""
     tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
     tier.step("paced", "./dev", "bench", "paced", "--rounds=1", "--seconds=0.1")
     tier.step("store", "./dev", "bench", "store", "--rounds=1", "--seconds=1", "--accounts=10")
+    tier.step("interfaces", "./dev", "bench", "interfaces", "--rounds=1", "--seconds=0.1")
     tier.step("import", "./dev", "bench", "import", "--rows=1000")
     tier.step("store size", "./dev", "bench", "store-size", "--megabytes=1", "--seconds=1")
     tier.step("expiry", "./dev", "bench", "expiry", "--percent=1", "--seconds=1")
@@ -307,6 +314,7 @@ PARTS = {
     proxies: HTTP,
     sanitizers: [*PROCESSES, "tests/fuzz", "tests/golden"],
     newer: [*PROCESSES, "tests/golden", "tests/metrics"],
+    cclient: [*PRODUCT, "tests/interop/c"],
     same: SIMULATED,
     packages: INSTALLED,
     artifacts: RELEASED,

@@ -28,6 +28,7 @@ void add_bench_command(Command& tern) {
     bench::add_node_bench(command);
     bench::add_snapshot_bench(command);
     bench::add_sockets_bench(command);
+    bench::add_caller_bench(command);
     bench::add_transfer_bench(command);
     bench::add_failover_bench(command);
     bench::add_transport_bench(command);

@@ -14,6 +14,7 @@ inline constexpr std::size_t kTallyKeys = 1000;
 void add_archive_bench(Command& bench);
 void add_bare_http(Command& bench);
 void add_bench_agent(Command& bench);
+void add_caller_bench(Command& bench);
 void add_calls_bench(Command& bench);
 void add_checksums_bench(Command& bench);
 void add_cluster_bench(Command& bench);

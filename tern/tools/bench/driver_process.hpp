@@ -26,6 +26,11 @@ class DriverProcess {
 
     void stop() { process_.stop(); }  ///< SIGTERM, and waits for the end
 
+    [[nodiscard]] std::int64_t cpu_time_ns() const {
+        std::int64_t sum = 0;
+        for (const auto& [name, time_ns] : process_.thread_cpu_times_ns()) sum += time_ns;
+        return sum;
+    }
     [[nodiscard]] std::string aeron_directory() const { return process_.directory() + "/aeron"; }
 
   private:

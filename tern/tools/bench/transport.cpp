@@ -98,7 +98,10 @@ class Echo {
     int cycle() {
         int work = 0;
         if (is_back_) {
-            store(message_.data(), client_.now_ns());
+            const std::int64_t now_ns = client_.now_ns();
+            if (now_ns < next_ns_) return 0;
+            next_ns_ = now_ns + interval_ns;
+            store(message_.data(), now_ns);
             if (ping_.publication->offer(message_) < 0) return 0;
             is_back_ = false;
             ++work;
@@ -118,12 +121,14 @@ class Echo {
     }
 
     LatencyHistogram round_trips;
+    std::int64_t interval_ns = 0;
 
   private:
     BenchClient& client_;
     Stream& ping_;
     Stream& pong_;
     std::vector<std::byte> message_;
+    std::int64_t next_ns_ = 0;
     bool is_back_ = true;
 };
 
@@ -165,17 +170,24 @@ Throughput measure_throughput(const std::string& aeron_directory, const std::str
 LatencyHistogram measure_round_trips(const std::string& aeron_directory,
                                      const std::string& ping_channel,
                                      const std::string& pong_channel, std::size_t length,
-                                     const MeasuredTime& time, platform::Platform platform) {
+                                     const MeasuredTime& time, platform::Platform platform,
+                                     std::int64_t interval_ns,
+                                     const std::function<void()>& on_start) {
     BenchClient client(aeron_directory, platform);
     Stream ping(client, ping_channel, kStream);
     Stream pong(client, pong_channel, kAnswerStream);
     Echo echo(client, ping, pong, length);
-    for (const std::int64_t duration_ns : {time.warm_up_ns, time.measured_ns}) {
+    const auto run_for = [&](std::int64_t duration_ns) {
         echo.round_trips.reset();
         const std::int64_t end_ns = client.now_ns() + duration_ns;
         client.repeat([&] { return client.now_ns() >= end_ns; }, [&] { return echo.cycle(); },
                       "answer");
-    }
+    };
+    run_for(time.warm_up_ns);
+    echo.interval_ns = interval_ns;
+    if (interval_ns > 0) run_for(kNanosPerSecond / 4);  // The driver settles at the new rate.
+    on_start();
+    run_for(time.measured_ns);
     return echo.round_trips;
 }
 

@@ -6,6 +6,7 @@
 // Thread safety: none. Errors: Error when a message is lost, a connection goes or does not come.
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -42,11 +43,12 @@ struct Throughput {
                                             const std::vector<std::size_t>& lengths,
                                             const MeasuredTime& time, platform::Platform platform);
 
-/// A message goes out on one channel and comes back on the other, one at a time.
-[[nodiscard]] LatencyHistogram measure_round_trips(const std::string& aeron_directory,
-                                                   const std::string& ping_channel,
-                                                   const std::string& pong_channel,
-                                                   std::size_t length, const MeasuredTime& time,
-                                                   platform::Platform platform);
+/// A message goes out on one channel and comes back on the other, one at a time. After the warm-up,
+/// they begin at least `interval_ns` apart, and `on_start` is called.
+[[nodiscard]] LatencyHistogram measure_round_trips(
+    const std::string& aeron_directory, const std::string& ping_channel,
+    const std::string& pong_channel, std::size_t length, const MeasuredTime& time,
+    platform::Platform platform, std::int64_t interval_ns = 0,
+    const std::function<void()>& on_start = [] {});
 
 }  // namespace tern::tools::bench

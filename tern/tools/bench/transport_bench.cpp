@@ -5,12 +5,14 @@
 
 #include <array>
 #include <cstdio>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 
 #include "tern/base/duration.hpp"
 #include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/platform/posix/thread.hpp"
 #include "tern/tools/bench/bench_client.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/driver_process.hpp"
@@ -38,14 +40,40 @@ struct TransportBenchOptions {
 /// What one row of the report is measured with.
 struct Setting {
     std::string aeron_directory;
+    const DriverProcess& driver;
     const UpstreamFiles& upstream;
     MeasuredTime time;
     platform::Platform platform;
 };
 
+using Values = std::vector<double>;
+
+/// One measurement, which fills a row of the report for each of its units.
 struct TransportRow {
+    TransportRow(std::string row, double (*one)(const Setting&))
+        : name(std::move(row)), measure([one](const Setting& s) { return Values{one(s)}; }) {}
+    TransportRow(std::string row, std::vector<std::string> its_units,
+                 std::function<Values(const Setting&)> all)
+        : name(std::move(row)), units(std::move(its_units)), measure(std::move(all)) {}
+
     std::string name;
-    double (*measure)(const Setting&);
+    std::vector<std::string> units{""};
+    std::function<Values(const Setting&)> measure;
+};
+
+/// The driver's share of one CPU since this was made, in percent.
+class CpuShare {
+  public:
+    explicit CpuShare(const Setting& setting) : setting_(setting) {}
+    [[nodiscard]] double percent() const {
+        return 100.0 * static_cast<double>(setting_.driver.cpu_time_ns() - cpu_ns_) /
+               static_cast<double>(setting_.platform.clock.nano_time() - begin_ns_);
+    }
+
+  private:
+    const Setting& setting_;
+    std::int64_t begin_ns_ = setting_.platform.clock.nano_time();
+    std::int64_t cpu_ns_ = setting_.driver.cpu_time_ns();
 };
 
 std::string udp_channel(const Setting& setting, const char* parameters = "") {
@@ -58,38 +86,76 @@ Throughput stream(const Setting& setting, const std::string& channel,
                               setting.platform);
 }
 
-double round_trip_us(const Setting& setting, double fraction) {
-    const auto round_trips =
-        measure_round_trips(setting.aeron_directory, udp_channel(setting), udp_channel(setting),
-                            kSmall, setting.time, setting.platform);
-    return static_cast<double>(round_trips.at(fraction)) / 1e3;
+/// Runs a class of tests/interop/java, and returns the two numbers of its result.
+std::array<std::int64_t, 2> run_java_client(const Setting& setting,
+                                            std::vector<std::string> words) {
+    ScratchProcess client("Aeron's Java client", setting.platform);
+    auto arguments = setting.upstream.java();
+    words.push_back(fmt::to_string(setting.time.warm_up_ns));
+    words.push_back(fmt::to_string(setting.time.measured_ns));
+    arguments.insert(arguments.end(), words.begin(), words.end());
+    client.start(std::move(arguments));
+    client.await_end();
+    std::array<std::int64_t, 2> result{};
+    const std::string log = client.log_tail();
+    if (std::sscanf(log.c_str(), "RESULT %ld %ld", result.data(), &result[1]) != 2)
+        throw Error("Aeron's Java client printed no result:\n" + log);
+    return result;
 }
 
 /// What upstream's client counts when it does the same.
 double java_ipc_million_messages(const Setting& setting) {
-    ScratchProcess client("Aeron's Java client", setting.platform);
-    auto arguments = setting.upstream.java();
-    for (const std::string& argument :
-         {std::string("TransportBench"), setting.aeron_directory, std::string("aeron:ipc"),
-          fmt::to_string(kStream), fmt::to_string(kSmall), fmt::to_string(kBurst),
-          fmt::to_string(setting.time.warm_up_ns), fmt::to_string(setting.time.measured_ns)}) {
-        arguments.push_back(argument);
-    }
-    client.start(std::move(arguments));
-    client.await_end();
-    Throughput throughput;
-    const std::string log = client.log_tail();
-    if (std::sscanf(log.c_str(), "RESULT %ld %ld", &throughput.messages, &throughput.duration_ns) !=
-        2) {
-        throw Error("Aeron's Java client printed no result:\n" + log);
-    }
-    return throughput.million_messages_per_second();
+    const auto [messages, duration_ns] = run_java_client(
+        setting, {"TransportBench", setting.aeron_directory, "aeron:ipc", fmt::to_string(kStream),
+                  fmt::to_string(kSmall), fmt::to_string(kBurst)});
+    return Throughput{.messages = messages, .duration_ns = duration_ns}
+        .million_messages_per_second();
+}
+
+/// Returns p50 and p99 in µs, and the driver's CPU use. A rate of 0 is as fast as possible.
+Values round_trips(const Setting& setting, std::int64_t rate) {
+    std::optional<CpuShare> cpu;
+    const auto times = measure_round_trips(
+        setting.aeron_directory, udp_channel(setting), udp_channel(setting), kSmall, setting.time,
+        setting.platform, rate > 0 ? kNanosPerSecond / rate : 0, [&] { cpu.emplace(setting); });
+    return {static_cast<double>(times.at(0.5)) / 1e3, static_cast<double>(times.at(0.99)) / 1e3,
+            cpu->percent()};
+}
+
+Values java_round_trips(const Setting& setting, std::int64_t rate) {
+    const auto [p50_ns, p99_ns] =
+        run_java_client(setting, {"PacedRoundTrips", setting.aeron_directory, udp_channel(setting),
+                                  udp_channel(setting), fmt::to_string(rate)});
+    return {static_cast<double>(p50_ns) / 1e3, static_cast<double>(p99_ns) / 1e3};
+}
+
+double idle_cpu_percent(const Setting& setting) {
+    const BenchClient client(setting.aeron_directory, setting.platform);
+    platform::posix::park_thread(setting.time.warm_up_ns);
+    const CpuShare cpu(setting);
+    platform::posix::park_thread(setting.time.measured_ns);
+    return cpu.percent();
+}
+
+TransportRow paced(std::int64_t rate) {
+    return {fmt::format("UDP round trip{}", rate > 0 ? fmt::format(" at {}/s", rate) : " 32 B"),
+            {", p50, us", ", p99, us", ", driver CPU, %"},
+            [rate](const Setting& s) { return round_trips(s, rate); }};
+}
+
+TransportRow paced_in_java(std::int64_t rate) {
+    return {fmt::format("UDP round trip at {}/s, Java client", rate),
+            {", p50, us", ", p99, us"},
+            [rate](const Setting& s) { return java_round_trips(s, rate); }};
 }
 
 const std::vector<TransportRow>& rows() {
     static const std::vector<TransportRow> all{
-        {"UDP round trip 32 B, p50, us", [](const Setting& s) { return round_trip_us(s, 0.5); }},
-        {"UDP round trip 32 B, p99, us", [](const Setting& s) { return round_trip_us(s, 0.99); }},
+        {"Idle driver, CPU, %", idle_cpu_percent},
+        paced(100),
+        paced(1000),
+        paced(10'000),
+        paced(0),
         {"UDP 1 KiB, MB/s",
          [](const Setting& s) {
              return stream(s, udp_channel(s), {kMedium}).megabytes_per_second();
@@ -120,33 +186,22 @@ const std::vector<TransportRow>& rows() {
              return stream(s, "aeron:ipc", {kSmall}).million_messages_per_second();
          }},
         {"IPC 32 B, Java client, M msgs/s", java_ipc_million_messages},
+        paced_in_java(100),
+        paced_in_java(1000),
+        paced_in_java(10'000),
     };
     return all;
 }
 
-/// The values of one row: of each driver, one a round.
-using RowFigures = std::array<std::vector<double>, kDriverKinds.size()>;
-
-void print_transport_table(const std::vector<const TransportRow*>& chosen,
-                           const std::vector<RowFigures>& figures) {
-    fmt::print("\n{:<40}{:>12}{:>12}{:>10}\n", "median of rounds", "upstream", "tern", "ratio");
-    for (std::size_t i = 0; i < chosen.size(); ++i) {
-        const double upstream = median(figures[i][0]);
-        const double tern = median(figures[i][1]);
-        fmt::print("{:<40}{:>12.2f}{:>12.2f}{:>10.2f}\n", chosen[i]->name, upstream, tern,
+/// `report` has the values of each round, by row and then by driver.
+void print_transport_table(const nlohmann::ordered_json& report) {
+    fmt::print("\n{:<52}{:>12}{:>12}{:>10}\n", "median of rounds", "upstream", "tern", "ratio");
+    for (const auto& row : report.items()) {
+        const double upstream = median(row.value()["upstream"].get<Values>());
+        const double tern = median(row.value()["tern"].get<Values>());
+        fmt::print("{:<52}{:>12.2f}{:>12.2f}{:>10.2f}\n", row.key(), upstream, tern,
                    tern / upstream);
     }
-}
-
-void print_transport_json(const std::vector<const TransportRow*>& chosen,
-                          const std::vector<RowFigures>& figures) {
-    nlohmann::ordered_json report;
-    for (std::size_t i = 0; i < chosen.size(); ++i) {
-        for (std::size_t kind = 0; kind < kDriverKinds.size(); ++kind) {
-            report[chosen[i]->name][std::string(to_string(kDriverKinds[kind]))] = figures[i][kind];
-        }
-    }
-    fmt::print("{}\n", report.dump());
 }
 
 std::vector<const TransportRow*> chosen_rows(const std::string& only) {
@@ -170,21 +225,24 @@ void run(const TransportBenchOptions& options) {
     auto settings = options.settings;
     settings.push_back(options.threading == "shared" ? "aeron.threading.mode=SHARED"
                                                      : "aeron.threading.mode=DEDICATED");
-    std::vector<RowFigures> figures(chosen.size());
+    nlohmann::ordered_json report;
     for (int round = 0; round < options.rounds; ++round) {
-        for (std::size_t kind = 0; kind < kDriverKinds.size(); ++kind) {
-            DriverProcess driver(kDriverKinds[kind], settings, upstream, platform);
-            const Setting setting{driver.aeron_directory(), upstream, time, platform};
-            for (std::size_t i = 0; i < chosen.size(); ++i) {
-                const double value = chosen[i]->measure(setting);
-                fmt::print(stderr, "round {} of {}: {}: {}: {:.2f}\n", round + 1, options.rounds,
-                           to_string(kDriverKinds[kind]), chosen[i]->name, value);
-                figures[i][kind].push_back(value);
+        for (const DriverKind kind : kDriverKinds) {
+            DriverProcess driver(kind, settings, upstream, platform);
+            const Setting setting{driver.aeron_directory(), driver, upstream, time, platform};
+            for (const TransportRow* row : chosen) {
+                const Values values = row->measure(setting);
+                for (std::size_t i = 0; i < values.size(); ++i) {
+                    const std::string name = row->name + row->units[i];
+                    fmt::print(stderr, "round {} of {}: {}: {}: {:.2f}\n", round + 1,
+                               options.rounds, to_string(kind), name, values[i]);
+                    report[name][std::string(to_string(kind))].push_back(values[i]);
+                }
             }
             driver.stop();
         }
     }
-    (options.json ? print_transport_json : print_transport_table)(chosen, figures);
+    options.json ? fmt::print("{}\n", report.dump()) : print_transport_table(report);
 }
 
 }  // namespace
