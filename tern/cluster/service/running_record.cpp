@@ -16,7 +16,7 @@ std::string RunningRecord::path_of(const std::string& directory, std::int32_t se
 
 RunningRecord::RunningRecord(platform::Storage& storage, const std::string& directory,
                              std::int32_t service_id, std::int64_t started_ms) {
-    constexpr std::uint64_t kVersion = 1;
+    constexpr std::uint64_t kVersion = 2;
     const std::string path = path_of(directory, service_id);
     const Page first{.boot = crc64(as_bytes(read_boot_id(storage)), kVersion)};
     if (!storage.exists(path) || storage.file_size(path) < std::int64_t{sizeof(Page)})

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -61,8 +62,16 @@ class RunningRecord {
 
     /// How far this member has ever known its outcomes to be confirmed.
     [[nodiscard]] std::int64_t confirmed() const noexcept { return page_->confirmed; }
-    void raise_confirmed(std::int64_t position) noexcept {
+    [[nodiscard]] const OutcomeMark& confirmed_mark() const noexcept {
+        return page_->confirmed_marks[page_->newer_mark % 2];
+    }
+    /// A process that is killed in here leaves the previous mark.
+    void raise_confirmed(std::int64_t position, const OutcomeMark& mark) noexcept {
         page_->confirmed = std::max(page_->confirmed, position);
+        if (mark.position <= confirmed_mark().position) return;
+        page_->confirmed_marks[(page_->newer_mark + 1) % 2] = mark;
+        std::atomic_signal_fence(std::memory_order_seq_cst);
+        ++page_->newer_mark;
     }
 
   private:
@@ -74,6 +83,8 @@ class RunningRecord {
         std::int64_t deaths = 0;
         Outcome outcome{};
         std::int64_t confirmed = 0;
+        std::array<OutcomeMark, 2> confirmed_marks{};
+        std::uint64_t newer_mark = 0;
     };
 
     std::unique_ptr<platform::Mapping> mapping_;

@@ -88,7 +88,7 @@ int ServiceContainer::Impl::confirm_outcomes() {
     const std::int64_t before = outcomes_->confirmed();
     outcomes_->compare_marks(log_position_);
     if (outcomes_->confirmed() == before) return 0;
-    if (running_) running_->raise_confirmed(outcomes_->confirmed());
+    if (running_) running_->raise_confirmed(outcomes_->confirmed(), outcomes_->marks().confirmed());
     backlog_.confirm(outcomes_->confirmed());
     is_report_due_ = true;
     return 1 + flush_responses();
@@ -108,6 +108,7 @@ OutcomeProgress ServiceContainer::Impl::progress() {
     OutcomeProgress progress = interfaces_.tables->progress(service_version_);
     if (offers_changes_) progress.newest_format = kChangesFormat;
     progress.confirmed_earlier = running_ ? running_->confirmed() : 0;
+    if (running_ && outcomes_->has_diverged()) progress.confirmed_mark = running_->confirmed_mark();
     progress.unlogged_undo = unlogged_undo();
     progress.wants_undo_rule = static_cast<std::int32_t>(
         context_.on_undo && interfaces_.run_timer && !interfaces_.is_state_in_store &&

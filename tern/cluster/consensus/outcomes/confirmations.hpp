@@ -45,6 +45,7 @@ class Confirmations {
 
     int tell_services();
     int send_own();
+    void pass_on_confirmation();
     void watch_progress();
 
     ReplicaState& replica_;
@@ -57,6 +58,7 @@ class Confirmations {
     std::vector<OutcomeMark> sent_;
     rules::Term sent_term_{-1};
     std::int64_t repeat_ns_ = 0;
+    std::int64_t pass_on_ns_ = 0;
     std::int64_t confirmed_ = 0;
     std::int64_t holding_ns_ = 0;  // since when it has held responses without progress, or 0
     bool is_stalled_ = false;

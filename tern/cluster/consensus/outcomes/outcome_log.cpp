@@ -174,6 +174,8 @@ void OutcomeLog::on_vote(const OutcomeVote& vote) {
         vote.digests.size() != replica_.reports.vote().digests.size())
         return;
     Vote& stored = term_.votes[vote.member_id];
+    // The confirmation that this member passes on needs time to arrive.
+    if (vote.has_diverged > stored.fields.has_diverged) term_.split_since_ns.reset();
     stored = {
         vote, {{}, vote.confirmed, vote.member_id == replica_.ctx.member_id}, replica_.now_ns()};
     stored.fields.digests = {};
