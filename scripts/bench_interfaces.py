@@ -77,7 +77,7 @@ def build_callers(scratch: Path) -> dict[str, Words]:
     pip: Words = ["env", f"TERN_PREBUILT={BUILD}", scratch / "venv/bin/pip", "install", "--quiet"]
     run(*pip, "./bindings/python", "./clients/python")
     rust = output_of(ROOT / "bindings/rust/check", "build", BUILD, "--release").strip()
-    python: Words = [scratch / "venv/bin/python", CALLERS / "caller.py"]
+    python: Words = [scratch / "venv/bin/python", CALLERS / "python_caller.py"]
     clients = [
         f"tern_{it}.{name}" for it in ["cluster", "http"] for name in ["Client", "AsyncClient"]
     ]
@@ -116,7 +116,7 @@ def start_members(stack: ExitStack, parent: Path) -> tuple[Members, str]:
     members = Members(stack, parent, 60)
     ports = [members.port + (i + 1) * PORTS_PER_MEMBER - 1 for i in range(3)]
     members.start_tern([TERN, "node", "--service=sql"], lambda i: [f"--http={ports[i]}"])
-    transfer = [TERN, "cluster-tool", members.data / "0", "transfer-leadership", "0"]
+    transfer: Words = [TERN, "cluster-tool", members.data / "0", "transfer-leadership", "0"]
     subprocess.run(transfer, check=False, capture_output=True)  # It may lead already.
     tables_sql = "CREATE TABLE one(id INTEGER PRIMARY KEY, n); INSERT INTO one VALUES (1, 0); CREATE TABLE t(id INTEGER PRIMARY KEY, n, text)"
     for request in [tables_sql, *[INSERT] * 10]:

@@ -52,7 +52,7 @@ class EventIdle final : public platform::IdleStrategy {
     void idle(int work_count) override {
         if (work_count > 0 || conductor_.is_closed()) return reset();
         if (!bell_) bell_ = conductor_.bells().listen_for_events();
-        bell_ ? bell_->sleep(sleep_ns_) : backoff_->idle(0);
+        bell_ ? bell_->wait(sleep_ns_) : backoff_->idle(0);
     }
     void reset() override { backoff_->reset(); }
 

@@ -63,7 +63,8 @@ void ClientBells::count(int bell, const Subscriptions& subscriptions, const Imag
                         int change) {
     const auto& [subscription, log] = image;
     if (subscriptions && !subscriptions->contains(subscription)) return;
-    if ((counts_[{log.get(), bell}] += change) > 0) {
+    const int images = counts_[{log.get(), bell}] += change;
+    if (images > 0) {
         log->metadata().listeners().add(bell);
     } else {
         log->metadata().listeners().remove(bell);

@@ -6,6 +6,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/client/client_conductor.hpp"
 #include "tern/platform/lingering.hpp"
+#include "tern/platform/posix/cpu_quota.hpp"
 #include "tern/platform/posix/loop_descriptor.hpp"
 #include "tern/platform/posix/thread.hpp"
 
@@ -45,8 +46,8 @@ class Waiter::Impl {
         is_waiting_ = true;
         if (bell() == nullptr) return backoff_->idle(0);
         const std::int64_t now_ns = conductor_->clock().nano_time();
-        if (!lingering_.should_yield(now_ns))
-            return bell_->sleep(std::clamp<std::int64_t>(limit_ns, 0, Ticks::kQuietIntervalNs));
+        if (!lingering_.should_yield(now_ns) || has_cpu_quota_)
+            return bell_->wait(std::clamp<std::int64_t>(limit_ns, 0, Ticks::kQuietIntervalNs));
         bell_->watch();
         platform::posix::yield_thread();
         lingering_.on_yield(now_ns, conductor_->clock().nano_time());
@@ -74,6 +75,8 @@ class Waiter::Impl {
     std::unique_ptr<platform::IdleStrategy> backoff_ = platform::make_idle_strategy("backoff");
     platform::Lingering lingering_;
     std::optional<platform::posix::LoopDescriptor> loop_;
+    const bool has_cpu_quota_ =
+        platform::posix::cpu_quota().has_value();  // Yielding would use it up.
     bool is_waiting_ = false;
     bool is_in_loop_ = false;
 };

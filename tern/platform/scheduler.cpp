@@ -229,7 +229,7 @@ class Scheduler::Lane final : private Agent {
             shared_bell_->watch();
             return yield();
         }
-        shared_bell_->sleep(pause_ns, [&](std::int64_t duration_ns) {
+        shared_bell_->wait(pause_ns, [&](std::int64_t duration_ns) {
             bell_.park(duration_ns);
             return std::ranges::count(events_.ready(), pipe) > 0;
         });

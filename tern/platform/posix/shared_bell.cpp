@@ -25,8 +25,8 @@ FileDescriptor open_pipe(const std::string& path) noexcept {
 /// A full pipe is readable already.
 void write_to_pipe(int pipe) noexcept { std::ignore = ::write(pipe, "", 1); }
 
-void SharedBell::sleep(std::int64_t duration_ns) noexcept {
-    sleep(duration_ns, [this](std::int64_t ns) { return poll_readable(pipe_.get(), ns); });
+void SharedBell::wait(std::int64_t duration_ns) noexcept {
+    wait(duration_ns, [this](std::int64_t ns) { return poll_readable(pipe_.get(), ns); });
 }
 
 void SharedBell::drain() noexcept {

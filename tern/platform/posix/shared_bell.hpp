@@ -39,7 +39,7 @@ class SharedBell {
 
     [[nodiscard]] int descriptor() const noexcept { return pipe_.get(); }
 
-    /// Says that the thread looks for work by itself until its next sleep().
+    /// Says that the thread looks for work by itself until its next wait().
     void watch() noexcept {
         if (std::exchange(has_bytes_, false)) drain();
         was_watching_ = true;
@@ -54,7 +54,7 @@ class SharedBell {
 
     /// Follows a duty cycle without work, and returns at once if that may have missed something.
     /// `park` takes a duration, and returns whether descriptor() has become readable.
-    void sleep(std::int64_t duration_ns, const auto& park) noexcept {
+    void wait(std::int64_t duration_ns, const auto& park) noexcept {
         if (std::exchange(has_bytes_, false)) drain();
         if (BellState quiet = BellState::quiet;
             state_.compare_exchange_strong(quiet, BellState::parked)) {
@@ -67,7 +67,7 @@ class SharedBell {
         static_cast<void>(state_.exchange(BellState::quiet));
     }
     /// The same for a thread that has no other descriptors.
-    void sleep(std::int64_t duration_ns) noexcept;
+    void wait(std::int64_t duration_ns) noexcept;
 
     /// For a foreign event loop: descriptor() becomes readable at the next ring, and not before.
     void rearm() noexcept {
