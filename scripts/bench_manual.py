@@ -89,7 +89,7 @@ SECTIONS = {
     "join": Section("join", "--rounds=9 --state=50m", "--rounds=1 --state=2m", tables.first_values),
     "transport": Section(
         "transport --json",
-        "--rounds=5 --warm-up=2 --seconds=1",
+        "--rounds=5 --warm-up=1 --seconds=1",
         "--rounds=1 --warm-up=0 --seconds=0.1",
         tables.by_row,
     ),

@@ -381,6 +381,15 @@ class Direct(Conformance):
         self.assertEqual(events.error(), ("closed", "not_applied"))
         self.assertEqual(client.call().error(), ("closed", "not_applied"))
 
+    def test_close_ends_a_call_on_a_connection_that_was_open(self):
+        through = self.proxy(relay, then=stay_silent)
+        client = self.client(through, attempt_timeout=3600, timeout=7200)
+        client.call().value()
+        call = client.call()
+        wait_for("the second call", lambda: len(through.seen) == 2)
+        client.close().value()
+        self.assertEqual(call.error(), ("closed", "outcome_unknown"))
+
     def test_takes_lists_and_cursors_as_the_native_client_does(self):
         client = self.client(f" 0 = {self.closed_port()} ,, 1={self.entry()},", "")
         client.call("emit first").value()

@@ -109,8 +109,10 @@ class Client(BaseClient):
         request.on_done = done.release
         try:
             if limit > 0:
-                dispatcher.submit(request)
-                done.acquire(timeout=min(limit + request.long_poll, threading.TIMEOUT_MAX))
+                deadline = time.monotonic() + limit + request.long_poll
+                dispatcher.submit(request, limit)
+                left = max(deadline - time.monotonic(), 0)
+                done.acquire(timeout=min(left, threading.TIMEOUT_MAX))
         finally:
             dispatcher.withdraw(request)
         return request

@@ -120,8 +120,9 @@ class Connections:
         self._attempt = (
             threading.local()
         )  # Its `address` is where the thread's latest request went.
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()  # A signal handler may call close().
         self._idle: list[http.client.HTTPConnection] = []
+        self._busy: set[socket.socket] = set()
         self._is_closed = False
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
@@ -134,17 +135,25 @@ class Connections:
             if refusal := re.match(r"Tunnel connection failed: (40[37])", str(error)):
                 return HttpResponse(int(refusal[1]), {}, b"")
             raise NotSent(error) from error
+        self._busy.add(busy := connection.sock)
         try:
+            if self._is_closed:
+                raise NotSent("the client is closed")
             response = self._exchange(connection, request, deadline)
         except BaseException:
             connection.close()
             raise
+        finally:
+            self._busy.discard(busy)
         with self._lock:
             if connection.sock and not self._is_closed:
                 self._idle.append(connection)
             else:
                 connection.close()
         return response
+
+    def has_idle(self) -> bool:
+        return bool(self._idle)
 
     def leave(self) -> None:
         """This thread's latest request has failed, so the next should reach another server."""
@@ -159,6 +168,9 @@ class Connections:
 
     def close(self) -> None:
         self._is_closed = True
+        for busy in list(self._busy):
+            with contextlib.suppress(OSError):  # The method of a TLS socket is not thread-safe.
+                socket.socket.shutdown(busy, socket.SHUT_RDWR)
         self._close_idle()
 
     def _close_idle(self) -> None:

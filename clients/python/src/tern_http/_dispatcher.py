@@ -6,7 +6,7 @@ import random
 import secrets
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from queue import Empty, SimpleQueue
 from typing import Any, Generic, TypeVar, cast
@@ -22,6 +22,7 @@ T = TypeVar("T")
 BATCH_LANES = 4
 SINGLE_LANES = 256
 LANE_LINGER = 1.0  # Starting a thread takes as long as a whole call.
+QUERY_MARGIN = 1.2  # The gateway must have time to say that a query is too slow to repeat.
 FIRST_PAUSE = 0.02
 LONGEST_PAUSE = 0.5
 RETRIED_CODES = ("unavailable", "other_cluster", "too_old")
@@ -78,6 +79,7 @@ class Request(Generic[T]):
 class Lane:
     key: str = field(default_factory=lambda: secrets.token_hex(16))
     sequence: int = 0
+    attempts: Iterator[bool] = field(default_factory=lambda: iter(()))  # Its thread makes them.
     is_parked: bool = False  # Its thread still waits for `bell`.
     bell: SimpleQueue[None] = field(default_factory=SimpleQueue)
 
@@ -171,33 +173,65 @@ class Dispatcher:
         message = f"no member replied in time{self._last_failure}"
         return Error("unavailable", Status.NOT_APPLIED, message)
 
-    def submit(self, request: Request[Any]) -> None:
+    def submit(self, request: Request[Any], patience: float = 0) -> None:
+        """A caller that will block for `patience` seconds may make the first attempt itself."""
         queue = self._queues[request.kind]
         with self._lock:
             self._unfinished.add(request)
             if self._is_closed:
                 request.finish(CLOSED)
                 return
-            queue.waiting[request] = None
-            if len(queue.busy_lanes) < queue.max_lanes:
-                lane = queue.idle_lanes.pop() if queue.idle_lanes else Lane()
-                if lane.is_parked:
-                    lane.is_parked = False
-                    lane.bell.put(None)
+            is_direct = (
+                not queue.busy_lanes
+                and patience >= QUERY_MARGIN * self._attempt_timeout + request.long_poll
+                and self._members[self._preferred].is_connected()
+            )
+            if not is_direct:
+                queue.waiting[request] = None
+            if len(queue.busy_lanes) == queue.max_lanes:
+                return
+            lane = queue.idle_lanes.pop() if queue.idle_lanes else Lane()
+            if not is_direct:
+                self._start(queue, lane)
+            queue.busy_lanes.add(lane)
+        if is_direct:
+            self._try_directly(queue, lane, request)
+
+    def _try_directly(self, queue: Queue, lane: Lane, request: Request[Any]) -> None:
+        """That saves two switches of threads. Retries, which may take long, go to the lane's."""
+        attempts = self._deliver([request], lane if queue.is_keyed else None)
+        has_more = False
+        try:
+            has_more = next(attempts, False)
+        finally:
+            with self._lock:
+                queue.busy_lanes.discard(lane)
+                if has_more:
+                    lane.attempts = attempts
+                    self._start(queue, lane)
+                    queue.busy_lanes.add(lane)
                 else:
-                    threading.Thread(target=self._drain, args=(queue, lane), daemon=True).start()
-                queue.busy_lanes.add(lane)
+                    queue.idle_lanes.append(lane)
+
+    def _start(self, queue: Queue, lane: Lane) -> None:
+        if lane.is_parked:
+            lane.is_parked = False
+            lane.bell.put(None)
+        else:
+            threading.Thread(target=self._drain, args=(queue, lane), daemon=True).start()
 
     def _drain(self, queue: Queue, lane: Lane) -> None:
         while True:
+            for _ in lane.attempts:
+                pass
             with self._lock:
-                if not (batch := queue.take_batch()):
-                    queue.busy_lanes.discard(lane)
-                    queue.idle_lanes.append(lane)
-                    lane.is_parked = True
-            if batch:
-                self._deliver(batch, lane if queue.is_keyed else None)
-            elif not self._park(lane):
+                if batch := queue.take_batch():
+                    lane.attempts = self._deliver(batch, lane if queue.is_keyed else None)
+                    continue
+                queue.busy_lanes.discard(lane)
+                queue.idle_lanes.append(lane)
+                lane.is_parked = True
+            if not self._park(lane):
                 return
 
     def _park(self, lane: Lane) -> bool:
@@ -212,17 +246,21 @@ class Dispatcher:
         lane.bell.get()
         return True
 
-    def _deliver(self, batch: list[Request[Any]], lane: Lane | None) -> None:
+    def _deliver(self, batch: list[Request[Any]], lane: Lane | None) -> Iterator[bool]:
+        """Yields True whenever another attempt follows."""
         # The monotonic clock stops while the machine is suspended, but keys go on expiring.
         begin, wall_begin = time.monotonic(), time.time()
 
         def age() -> float:
             return max(time.monotonic() - begin, time.time() - wall_begin)
 
-        self._send(batch, lane, age, is_repeat=False)
+        yield from self._send(batch, lane, age, is_repeat=False)
         # The replies of these did not fit the response.
         while rest := [each for each in batch if not each.is_done]:
-            self._send(rest[: self._queues[rest[0].kind].max_items], lane, age, is_repeat=True)
+            yield True
+            yield from self._send(
+                rest[: self._queues[rest[0].kind].max_items], lane, age, is_repeat=True
+            )
 
     def _send(
         self,
@@ -230,7 +268,7 @@ class Dispatcher:
         lane: Lane | None,
         age: Callable[[], float],
         is_repeat: bool,
-    ) -> None:
+    ) -> Iterator[bool]:
         is_pinned, is_restamped = is_repeat, False
         attempts, refusals, pause = 0, 0, FIRST_PAUSE
         while True:
@@ -261,12 +299,15 @@ class Dispatcher:
                     self._last_failure = ""
                     return
                 self._last_failure = f"; {member.name}: {failure.message}"
-                if failure.code == "too_old" and not is_restamped:
-                    is_restamped = True  # The refusal has brought a fresh stamp.
-                    continue
-                if self._preferred == index:
+                has_fresh_stamp = failure.code == "too_old" and not is_restamped
+                if self._preferred == index and not has_fresh_stamp:
                     self._preferred = (index + 1) % len(self._members)
+            if has_fresh_stamp:
+                is_restamped = True
+                yield True
+                continue
             member.leave()
+            yield True
             attempts += 1
             if attempts % len(self._members) == 0:
                 time.sleep(random.SystemRandom().uniform(pause / 2, pause))
@@ -309,7 +350,7 @@ class Dispatcher:
             body = _wire.encode_batch(request.body for request in batch)
         timeout = self._attempt_timeout + first.long_poll
         if path == "/v1/query":
-            timeout *= 1.2  # The gateway must have time to say that a query is too slow to repeat.
+            timeout *= QUERY_MARGIN
         try:
             response = member.exchange(first.method, path, headers, body, timeout)
         except Exception as error:  # noqa: BLE001 (The caller's transport may raise anything.)

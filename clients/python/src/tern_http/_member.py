@@ -39,6 +39,10 @@ class Member:
         )
         return HttpResponse(status, {name.lower(): it for name, it in fields.items()}, content)
 
+    def is_connected(self) -> bool:
+        """Whether an exchange needs no name lookup, and close() can end it."""
+        return isinstance(self._transport, Connections) and self._transport.has_idle()
+
     def leave(self) -> None:
         """Called by the thread whose exchange has failed."""
         if isinstance(self._transport, Connections):
