@@ -176,7 +176,7 @@ set(CPACK_COMPONENT_GROUP_PROGRAM_DESCRIPTION
     "Aeron media driver, archive and cluster\nThe tern program with all of its commands, and systemd units for the servers.")
 set(CPACK_DEBIAN_HEADERS_PACKAGE_NAME libtern-dev)
 set(CPACK_DEBIAN_HEADERS_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_HEADERS_PACKAGE_DEPENDS libfmt-dev)
+set(CPACK_DEBIAN_HEADERS_PACKAGE_DEPENDS "libfmt-dev, nlohmann-json3-dev")
 if(TERN_C_LIBRARY)
     string(APPEND CPACK_DEBIAN_HEADERS_PACKAGE_DEPENDS ", libtern1 (= ${PROJECT_VERSION})")
 endif()

@@ -132,7 +132,7 @@ def bindings(tier: Tier) -> None:
 def clients(tier: Tier) -> None:
     for setup in ["clients", "browser"]:
         subprocess.run(["./dev", setup], cwd=ROOT, check=True)
-    tier.build("debug", "tern", "http_member")
+    tier.build("debug", "tern", "http_member", "typed_member")
     tier.build_ahead()
     with tier.step_beside("conformance", "clients/check", "test", "build/debug/bin/tern"):
         tier.step("gateway", "tests/http/http_test.py", "build/debug/bin")

@@ -22,6 +22,7 @@ extern "Python" {
     int32_t py_on_version_change(void*, tern_context, int32_t);
     int32_t py_on_role_change(void*, tern_context, int32_t);
     int32_t py_on_query(void*, tern_context, const char*, size_t, const char*, size_t);
+    int32_t py_on_handler(void*, tern_context, int32_t, const char*, size_t);
     int32_t py_command(void*, tern_context, int32_t, int64_t);
     int32_t py_query(void*, tern_context, int32_t, int64_t);
     void py_trace(void*, const char*, size_t);

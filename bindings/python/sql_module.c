@@ -74,6 +74,20 @@ static int append_row(PyObject* rows, const tern_sql_value* values, size_t count
     return status;
 }
 
+static int set_columns(PyObject* rows, const tern_sql_result* result) {
+    PyObject* const columns = PyTuple_New((Py_ssize_t)result->column_count);
+    if (columns == NULL) return -1;
+    int status = 0;
+    for (size_t i = 0; i < result->column_count && status == 0; ++i) {
+        const tern_sql_value text = {.type = TERN_SQL_TEXT, .bytes = result->columns[i]};
+        PyObject* const name = decode(&text);
+        status = name == NULL ? -1 : PyTuple_SetItem(columns, (Py_ssize_t)i, name);
+    }
+    if (status == 0) status = PyObject_SetAttrString(rows, "columns", columns);
+    Py_DECREF(columns);
+    return status;
+}
+
 static PyObject* run(tern_context context, PyObject* sql, const tern_sql_value* values,
                      size_t count, PyObject* rows) {
     Py_ssize_t length = 0;
@@ -84,6 +98,7 @@ static PyObject* run(tern_context context, PyObject* sql, const tern_sql_value* 
     const int32_t status = tern_execute(context, text, (size_t)length, values, count, &result);
     PyEval_RestoreThread(thread);
     if (status != TERN_OK) return Py_BuildValue("ii", status, result.error_code);
+    if (result.row_count > 0 && set_columns(rows, &result) != 0) return NULL;
     for (size_t row = 0; row < result.row_count; ++row) {
         if (append_row(rows, result.values + (row * result.column_count), result.column_count) != 0)
             return NULL;

@@ -12,7 +12,8 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 const SONAME: &str = "libtern.so.1";
 
 const BUILD_ADVICE: &str = "On Debian 12, Tern builds after `apt-get install g++ make cmake \
-    pkg-config libfmt-dev zlib1g-dev libisal-dev libssl-dev libboost-context-dev`. To use a library that is \
+    pkg-config libfmt-dev nlohmann-json3-dev \
+    zlib1g-dev libisal-dev libssl-dev libboost-context-dev`. To use a library that is \
     already built, set TERN_LIB_DIR to its directory.";
 
 fn main() -> ExitCode {

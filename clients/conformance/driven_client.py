@@ -3,6 +3,9 @@
 A driver reads lines with a JSON list of operations, and starts them all concurrently. For each, it
 prints a line with its `id`, and a `value` or the fields of an error. Bytes are in hexadecimal, and
 times in seconds. An unknown operation does nothing.
+
+`work` consumes the payments of tests/http/typed_member.cpp with `count` concurrent handlers, which
+take `delay` each, and fail three times if the id ends in 07. It returns the ids as they were begun.
 """
 
 import base64
@@ -61,6 +64,11 @@ class Driver:
         self._futures.update({it.id: it.future for it in operations})
         line = json.dumps([{"client": client, **it.fields} for it in operations])
         print(line, file=self._process.stdin, flush=True)
+
+    def kill(self):
+        with self._process:
+            self._process.kill()
+            self._reader.join()
 
     def close(self):
         """Closed clients must not keep their process alive."""

@@ -35,11 +35,12 @@ from fixture import (
     page_origin,
     secured_member,
 )
+from handlers import Handlers
 from members import PATIENCE_SECONDS, running_cluster, wait_for
 from proxy import change_body, lose_response, refuse, relay, replace_response, stay_silent
 from surroundings import Browser, Changes
 
-__all__ = ["Browser", "Changes"]
+__all__ = ["Browser", "Changes", "Handlers"]
 
 GARBAGE = [
     b"\x00\xff nonsense\r\n\r\n",

@@ -153,13 +153,20 @@ func (c *Client) Call(ctx context.Context, command []byte) ([]byte, error) {
 // CallWithKey is Call with an idempotency key, and is not batched. Of all calls with the same key,
 // from any process, only one is applied, and the others get its result.
 func (c *Client) CallWithKey(ctx context.Context, key string, command []byte) ([]byte, error) {
-	if !keyPattern.MatchString(key) {
-		return nil, invalid("%q is not a key of 1 to 255 printable ASCII characters without spaces at its ends", key)
+	if err := checkKey(key); err != nil {
+		return nil, err
 	}
 	keyed := callRoute
 	keyed.headers = map[string]string{"Idempotency-Key": key}
 	reply, _, err := c.run(ctx, &c.singles, &keyed, command)
 	return reply, err
+}
+
+func checkKey(key string) error {
+	if keyPattern.MatchString(key) {
+		return nil
+	}
+	return invalid("%q is not a key of 1 to 255 printable ASCII characters without spaces at its ends", key)
 }
 
 // Query makes a linearizable read. Concurrent queries travel in batches.

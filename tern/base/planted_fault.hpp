@@ -319,6 +319,7 @@
     X(disk_failure_blames_entry, "cluster", "an entry counts as fatal if disks fail during it")    \
     X(fatal_command_repeated, "cluster", "a command that kills leaders is always run")             \
     X(refusal_keeps_effects, "cluster", "a refused command keeps its timers and events")           \
+    X(refusal_keeps_delayed_commands, "cluster", "a refused handler cancels delayed commands")     \
     X(refusal_not_remembered, "cluster", "a key's refusal is repeated as a success")               \
     X(stored_keys_forgotten, "cluster", "keys that were moved to the store are not found")         \
     X(stored_events_deleted, "cluster", "events in the store are deleted too early")               \

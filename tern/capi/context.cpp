@@ -2,6 +2,7 @@
 
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/foreign_service.hpp"
+#include "tern/cluster/client/named_request.hpp"
 
 using namespace tern::capi;
 
@@ -13,6 +14,19 @@ ForeignService& sender_of(tern_context context) {
     return *callback_of(context, Callback::Kind::log_entry,
                         "sending messages, changing timers or closing sessions")
                 .service;
+}
+
+ForeignService& refuser_of(tern_context context) {
+    const Callback& callback = callback_of(context);
+    if (callback.name != "on_message" && callback.name != "on_query" &&
+        callback.name != "on_handler")
+        throw StatusError(TERN_ERROR_STATE,
+                          "only `on_message` and `on_query` can refuse, and so can a handler");
+    return *callback.service;
+}
+
+std::string_view text_argument(tern_bytes bytes, std::string_view name) {
+    return tern::as_text(input_bytes(bytes.data, bytes.length, name));
 }
 
 std::int64_t checked_timer_value(std::int64_t value, std::string_view name) {
@@ -103,16 +117,44 @@ std::int32_t tern_set_metric(tern_context context, const char* name, std::size_t
 
 std::int32_t tern_reply(tern_context context, const void* reply, std::size_t length) {
     return guarded([&] {
-        *callback_of(context, Callback::Kind::query, "tern_reply()").output =
-            tern::as_text(input_bytes(reply, length, "reply"));
+        const Callback& callback = callback_of(context);
+        if (callback.name != "on_handler")
+            static_cast<void>(callback_of(context, Callback::Kind::query, "tern_reply()"));
+        *callback.output = tern::as_text(input_bytes(reply, length, "reply"));
     });
 }
 
 std::int32_t tern_refuse(tern_context context, const void* reply, std::size_t length) {
     return guarded([&] {
-        const Callback& callback = callback_of(context);
-        if (callback.name != "on_message" && callback.name != "on_query")
-            throw StatusError(TERN_ERROR_STATE, "only `on_message` and `on_query` can refuse");
-        callback.service->refuse(input_bytes(reply, length, "reply"));
+        refuser_of(context).refuse(tern::cluster::Refusal(input_bytes(reply, length, "reply")));
     });
+}
+
+std::int32_t tern_refuse_with(tern_context context, std::int32_t http_status, tern_bytes code,
+                              tern_bytes message, tern_bytes detail) {
+    return guarded([&] {
+        refuser_of(context).refuse(tern::cluster::Problem(http_status, text_argument(code, "code"),
+                                                          text_argument(message, "message"),
+                                                          text_argument(detail, "detail")));
+    });
+}
+
+std::int32_t tern_get_caller(tern_context context, tern_bytes* caller) {
+    return guarded(
+        [&] { required(caller, "caller") = output_bytes(service_of(context).caller()); });
+}
+
+std::int32_t tern_schedule_command(tern_context context, std::int64_t delay_ns, tern_bytes name,
+                                   tern_bytes arguments, std::int64_t* id) {
+    return guarded([&] {
+        std::int64_t& result = required(id, "id");
+        const tern::cluster::NamedRequest request{text_argument(name, "name"),
+                                                  text_argument(arguments, "arguments")};
+        result = sender_of(context).schedule_command(std::chrono::nanoseconds(delay_ns),
+                                                     request.encode());
+    });
+}
+
+std::int32_t tern_cancel_command(tern_context context, std::int64_t id) {
+    return guarded([&] { return sender_of(context).cancel_command(id) ? TERN_OK : TERN_AGAIN; });
 }

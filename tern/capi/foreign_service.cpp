@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "tern/capi/boundary.hpp"
+#include "tern/cluster/service/handlers.hpp"
 #include "tern/cluster/service/service_tables.hpp"
 
 namespace tern::capi {
@@ -65,7 +66,11 @@ ServiceTable checked_service(const tern_service* service, bool has_schema) {
     tern_service table =
         input_structure(service, "service", offsetof(tern_service, canonical_snapshots));
     required(table.create, "service->create");
-    required(table.on_message, "service->on_message");
+    if (table.on_handler == nullptr) required(table.on_message, "service->on_message");
+    const char* const handlers = std::exchange(table.handlers, nullptr);
+    if (handlers != nullptr) required(table.on_handler, "service->on_handler");
+    if (handlers != nullptr && !nlohmann::json::parse(handlers, nullptr, false).is_array())
+        refuse_argument("service->handlers", "is not a JSON array");
     auto schema =
         copy_schema(std::exchange(table.schema, nullptr), std::exchange(table.schema_count, 0));
     if (schema.empty() && !has_schema) {
@@ -80,7 +85,7 @@ ServiceTable checked_service(const tern_service* service, bool has_schema) {
     }
     auto events = copy_event_options(std::exchange(table.events, nullptr));
     const cluster::ServiceTables checks_the_limits(limits_of(table), events);
-    return {table, std::move(events), std::move(schema)};
+    return {table, std::move(events), std::move(schema), handlers != nullptr ? handlers : ""};
 }
 
 ForeignService::ForeignService(ServiceTable table, const void* owner)
@@ -112,11 +117,12 @@ std::int32_t ForeignService::invoke(const Site& site,
                                     FunctionRef<std::int32_t(tern_context)> call) {
     check_not_failed();
     subject_ = site.session;
-    refusal_.reset();
+    refusal_ = nullptr;
     requests_.clear();
     queued_bytes_.clear();
     session_ids_.clear();
-    const std::int32_t status = Callback{site.name, site.kind, owner_, this}.run(call);
+    const std::int32_t status =
+        Callback{site.name, site.kind, owner_, this, nullptr, site.output}.run(call);
     check_not_failed();  // The callback may have ignored a failure of emit_now().
     if (status == TERN_OK || (status == TERN_AGAIN && site.kind == Callback::Kind::save)) {
         return status;
@@ -134,7 +140,7 @@ template <typename Function, typename... Arguments>
 void ForeignService::notify(const Site& site, Function* function, Arguments... arguments) {
     if (function == nullptr) return check_not_failed();
     invoke(site, [&](tern_context context) { return function(instance_, context, arguments...); });
-    if (refusal_) throw cluster::Refusal(*refusal_);
+    if (refusal_) std::rethrow_exception(refusal_);
     try {
         carry_out_requests(nullptr);
     } catch (const AgentTermination&) {
@@ -234,23 +240,45 @@ void ForeignService::create_and_configure() {
     ServiceTable configured = checked_service(&table, !table_.schema_steps.empty());
     if (table.events == nullptr) configured.event_options = table_.event_options;
     if (configured.schema_steps.empty()) configured.schema_steps = table_.schema_steps;
+    if (configured.handler_list.empty()) configured.handler_list = table_.handler_list;
     table_ = std::move(configured);
+}
+
+/// The callback gets the checked value as new text, because parsers differ in what they accept.
+void ForeignService::add_handlers() {
+    for (std::int32_t index = 0; auto& description : nlohmann::json::parse(table_.handler_list)) {
+        const bool is_query = description.contains("kind") && description["kind"] == "query";
+        const auto run = [this, is_query, index](nlohmann::json& arguments, std::string& result) {
+            const std::string text = arguments.dump();
+            if (!is_query) {
+                return notify({.name = "on_handler", .output = &result}, table_.on_handler, index,
+                              text.data(), text.size());
+            }
+            ask("on_handler", result, [&](tern_context context) {
+                return table_.on_handler(instance_, context, index, text.data(), text.size());
+            });
+        };
+        add_handler({std::move(description), run});
+        ++index;
+    }
 }
 
 void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot) {
     // Only an instance may know that it saves nothing, which the test kit must learn too.
     if (!is_created_ && !table_.schema_steps.empty()) create_and_configure();
     if (!is_created_) create();
-    if (table_.exactly_once != 0 || !table_.event_options.empty())
+    if (table_.exactly_once != 0 || !table_.event_options.empty() || !table_.handler_list.empty())
         enable_exactly_once(limits_of(table_));
     for (const auto& options : table_.event_options) enable_events(options);
     if (table_.on_query != nullptr) enable_queries();
     if (!table_.schema_steps.empty()) enable_store(table_.schema_steps);
+    if (!table_.handler_list.empty()) add_handlers();
     is_started_ = true;
     StateMachine::on_start(cluster, snapshot);
 }
 
 void ForeignService::on_message(cluster::ClientSession* sender, ConstBytes message) {
+    if (table_.on_message == nullptr) return StateMachine::on_message(sender, message);
     const tern_bytes bytes = output_bytes(as_text(message));
     notify({.name = "on_message", .session = sender}, table_.on_message,
            sender != nullptr ? sender->id() : std::int64_t{TERN_NO_SESSION}, bytes.data,
@@ -286,23 +314,24 @@ void ForeignService::load(ConstBytes record) {
 
 void ForeignService::on_query(std::string_view caller, ConstBytes request,
                               std::string& reply) const {
-    check_not_failed();
-    // The context of a query changes only these two caches and its refusal.
-    auto& self = const_cast<ForeignService&>(*this);
-    self.subject_ = nullptr;
-    self.session_ids_.clear();
-    self.refusal_.reset();
-    const Callback callback{.name = "on_query",
-                            .kind = Callback::Kind::query,
-                            .owner = owner_,
-                            .service = &self,
-                            .output = &reply};
-    const std::int32_t status = callback.run([&](tern_context context) {
+    if (table_.on_query == nullptr) return StateMachine::on_query(caller, request, reply);
+    // The context of a query changes only two caches and its refusal.
+    const_cast<ForeignService&>(*this).ask("on_query", reply, [&](tern_context context) {
         return table_.on_query(instance_, context, output_bytes(caller).data, caller.size(),
                                output_bytes(as_text(request)).data, request.size());
     });
+}
+
+void ForeignService::ask(std::string_view name, std::string& reply,
+                         FunctionRef<std::int32_t(tern_context)> call) {
+    check_not_failed();
+    subject_ = nullptr;
+    session_ids_.clear();
+    refusal_ = nullptr;
+    const std::int32_t status =
+        Callback{name, Callback::Kind::query, owner_, this, nullptr, &reply}.run(call);
     if (status != TERN_OK) throw Error(describe_callback_failure(status));
-    if (refusal_) throw cluster::Refusal(*refusal_);
+    if (refusal_) std::rethrow_exception(refusal_);
 }
 
 void ForeignService::on_timer_event(std::int64_t id, std::int64_t /*timestamp*/) {

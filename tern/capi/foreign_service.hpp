@@ -7,6 +7,7 @@
 // Thread safety: as for any service.
 
 #include <cstdint>
+#include <exception>
 #include <memory>
 #include <span>
 #include <string>
@@ -17,10 +18,11 @@
 
 namespace tern::capi {
 
-/// A tern_service that owns its event options and its schema.
+/// A tern_service that owns its event options, its schema and the description of its handlers.
 struct ServiceTable : tern_service {
     std::vector<cluster::EventOptions> event_options;
     std::vector<std::string> schema_steps;
+    std::string handler_list{};
 };
 
 /// Returns a copy of the table. Throws if it cannot be used. With `has_schema`, it inherits one.
@@ -64,8 +66,11 @@ class ForeignService final : public cluster::StateMachine {
     /// It is not queued, so that events_full() and a failed entry behave as in C++.
     void emit_now(ConstBytes event);
     /// The refusal is thrown when the callback has returned.
-    void refuse(ConstBytes reply) { refusal_.emplace(as_text(reply)); }
+    void refuse(const auto& refusal) { refusal_ = std::make_exception_ptr(refusal); }
+    using StateMachine::caller;
+    using StateMachine::cancel_command;
     using StateMachine::events_full;
+    using StateMachine::schedule_command;
     using StateMachine::set_metric;
     using StateMachine::store;
     [[nodiscard]] SqlOutput& sql_output() noexcept { return sql_output_; }
@@ -119,6 +124,7 @@ class ForeignService final : public cluster::StateMachine {
         std::string_view name;
         Callback::Kind kind = Callback::Kind::log_entry;
         cluster::ClientSession* session = nullptr;
+        std::string* output = nullptr;
     };
 
     /// Calls `function` unless it is null, and then carries out what it queued.
@@ -126,6 +132,10 @@ class ForeignService final : public cluster::StateMachine {
     void notify(const Site& site, Function* function, Arguments... arguments);
     /// Returns TERN_OK, or TERN_AGAIN from `save`. Any other result fails the service.
     std::int32_t invoke(const Site& site, FunctionRef<std::int32_t(tern_context)> call);
+    /// The same for a query, whose failure fails nothing else.
+    void ask(std::string_view name, std::string& reply,
+             FunctionRef<std::int32_t(tern_context)> call);
+    void add_handlers();
     void create();
     void carry_out_requests(cluster::SnapshotWriter* snapshot);
     [[noreturn]] void fail(std::string_view callback, std::string_view why);
@@ -137,7 +147,7 @@ class ForeignService final : public cluster::StateMachine {
     bool is_started_ = false;
     bool is_queueing_ = false;  // It stays set if an allocation for a request fails.
     std::string failure_;
-    std::optional<std::string> refusal_;  // the reply, if the last callback has refused
+    std::exception_ptr refusal_;  // if the last callback has refused
 
     cluster::ClientSession* subject_ = nullptr;  // the session that the last callback was about
     std::vector<QueuedRequest> requests_;

@@ -157,8 +157,9 @@ class Simulation final : public HandleObject {
 
     std::int32_t query(std::size_t run, std::size_t index, tern_answered_query& result) const {
         if (index >= history(run).queries.size()) return TERN_AGAIN;
-        const auto& [position, request, has_failed, reply] = history(run).queries[index];
-        result = {position, output_bytes(request), has_failed ? 1 : 0, output_bytes(reply)};
+        const testkit::AnsweredQuery& found = history(run).queries[index];
+        result = {found.log_position, output_bytes(found.request), found.has_failed ? 1 : 0,
+                  output_bytes(found.reply)};
         return TERN_OK;
     }
 
@@ -191,6 +192,13 @@ std::int32_t tern_set_command(tern_context context, const void* command, std::si
     return guarded([&] {
         *callback_of(context, Callback::Kind::command, "tern_set_command()").output =
             tern::as_text(input_bytes(command, length, "command"));
+    });
+}
+
+std::int32_t tern_set_caller(tern_context context, const void* caller, std::size_t length) {
+    return guarded([&] {
+        callback_of(context, Callback::Kind::command, "tern_set_caller()").request->caller =
+            tern::as_text(input_bytes(caller, length, "caller"));
     });
 }
 

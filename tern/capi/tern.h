@@ -124,7 +124,7 @@ typedef struct tern_service {
     /// Optional. Called once for each instance, at the latest by tern_close().
     void (*destroy)(void* instance);
 
-    /// Required. `session` is TERN_NO_SESSION for a message from tern_offer().
+    /// Required without `handlers`. `session` is TERN_NO_SESSION for a message from tern_offer().
     int32_t (*on_message)(void* instance, tern_context context, int64_t session,
                           const char* message, size_t length);
     /// Required. Writes the next part of the state with tern_write_record(), and returns TERN_AGAIN
@@ -202,6 +202,15 @@ typedef struct tern_service {
     int64_t replies_depend_on_member;
     /// Not 0: no command fails after it has changed the state, so undoing one needs no restart.
     int64_t fails_before_changes;
+
+    /// Optional. A JSON array that describes the named commands and queries (docs/handlers.md). It
+    /// implies `exactly_once`. `configure` sees null here, and may set a text that outlives its call.
+    const char* handlers;
+    /// Runs the handler at this index of that array, with JSON arguments that match their schema. It
+    /// sets its result with tern_reply(). A query has the rules of `on_query`, and a command those of
+    /// `on_message`.
+    int32_t (*on_handler)(void* instance, tern_context context, int32_t index,
+                          const char* arguments, size_t length);
 } tern_service;
 
 typedef struct tern_cluster_info {
@@ -242,12 +251,24 @@ int32_t tern_events_full(tern_context context, int32_t* is_full);
 /// Exports a number as a metric. It is allowed in every callback, and is not part of the state. A
 /// name has 1 to 64 letters, digits, '_', '-' and '.'.
 int32_t tern_set_metric(tern_context context, const char* name, size_t length, int64_t value);
-/// Sets the reply to a query. It is allowed only in `on_query`.
+/// Sets the reply of `on_query`, or the result of `on_handler`. It is allowed only in those two.
 int32_t tern_reply(tern_context context, const void* reply, size_t length);
 /// Refuses the command or the query once the callback returns TERN_OK, and gives its caller this
 /// reply. That undoes the command's rows, events and queued requests, but not changes to the
-/// instance. It is allowed only in `on_message` and `on_query`.
+/// instance. It is allowed only in `on_message`, `on_query` and `on_handler`.
 int32_t tern_refuse(tern_context context, const void* reply, size_t length);
+/// The same with an HTTP status from 400 to 499, a code such as "no_account", a message that may be
+/// empty, and a JSON object that may be empty too.
+int32_t tern_refuse_with(tern_context context, int32_t http_status, tern_bytes code,
+                         tern_bytes message, tern_bytes detail);
+
+/// In `on_handler`: the principal for whom it works. It is valid until the callback returns.
+int32_t tern_get_caller(tern_context context, tern_bytes* caller);
+/// In the handler of a command: runs another once, after this delay and for the same caller.
+int32_t tern_schedule_command(tern_context context, int64_t delay_ns, tern_bytes name,
+                              tern_bytes arguments, int64_t* id);
+/// Returns TERN_AGAIN if that command has already run, or was cancelled before.
+int32_t tern_cancel_command(tern_context context, int64_t id);
 
 /// Adds a record to the snapshot. It is allowed only in `save`.
 int32_t tern_write_record(tern_context context, const void* record, size_t length);
@@ -588,6 +609,8 @@ typedef struct tern_simulation_options {
 int32_t tern_random(tern_context context, int64_t min, int64_t max, int64_t* number);
 /// In `command` and `query`. A command has at most 8,160 bytes.
 int32_t tern_set_command(tern_context context, const void* command, size_t length);
+/// In `command` and `query`: sends it as this principal, of up to 255 bytes.
+int32_t tern_set_caller(tern_context context, const void* caller, size_t length);
 
 /// Runs the seeds in order on the calling thread, until one fails. TERN_OK only means that there is
 /// a result: see tern_simulation_get_result(). A failed callback fails its seed. To be

@@ -37,6 +37,8 @@ constexpr Metric kUncommitted{"aeron_cluster_uncommitted_bytes", MetricType::gau
 constexpr Metric kLatency{
     "aeron_cluster_command_latency_seconds", MetricType::histogram,
     "Time from the leader's receipt of a command until its service has applied it"};
+constexpr Metric kHandlerLatency{"aeron_cluster_handler_run_seconds", MetricType::histogram,
+                                 "Time for which a named command or query has run"};
 constexpr Metric kOther{"aeron_other_value", MetricType::unknown,
                         "Counters that have no name of their own, such as those of applications"};
 constexpr Metric kPublisherWindow{
@@ -74,6 +76,9 @@ struct Ends {
         receiver;
 };
 
+/// A cluster, a service, and a handler or nothing.
+using LatencySource = std::tuple<std::int32_t, std::int32_t, std::string>;
+
 class CounterMetrics {
   public:
     CounterMetrics(MetricSet& metrics, std::span<const CounterSample> counters, std::int64_t now_ms,
@@ -102,7 +107,9 @@ class CounterMetrics {
         if (has_no_metric(counter.type_id)) return true;
         if (counter.type_id == kClusterSession) return add_session(counter);
         if (counter.type_id == cluster::kLatencyBucketTypeId ||
-            counter.type_id == cluster::kLatencySumTypeId)
+            counter.type_id == cluster::kLatencySumTypeId ||
+            counter.type_id == cluster::kHandlerLatencyBucketTypeId ||
+            counter.type_id == cluster::kHandlerLatencySumTypeId)
             return add_latency(counter);
         if (counter.type_id == kClientHeartbeat) add_client_info(counter);
         if (counter.type_id == kConsensusModuleState) sessions_[int_at<std::int32_t>(counter, 0)];
@@ -143,10 +150,12 @@ class CounterMetrics {
 
     bool add_latency(const CounterSample& counter) {
         auto& latency = latencies_[{int_at<std::int32_t>(counter, 0),
-                                    int_at<std::int32_t>(counter, sizeof(std::int32_t))}];
+                                    int_at<std::int32_t>(counter, sizeof(std::int32_t)),
+                                    std::string(word_after(counter.label, "handler="))}];
         const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(counter.value, 0));
         const auto bucket = number<std::size_t>(word_after(counter.label, "bucket="));
-        if (counter.type_id == cluster::kLatencySumTypeId) {
+        if (counter.type_id == cluster::kLatencySumTypeId ||
+            counter.type_id == cluster::kHandlerLatencySumTypeId) {
             latency.sum_us = value;
         } else if (bucket && *bucket < latency.buckets.size()) {
             latency.buckets.at(*bucket) = value;
@@ -154,11 +163,12 @@ class CounterMetrics {
         return true;
     }
 
-    void add_histogram(std::pair<std::int32_t, std::int32_t> service,
-                       const cluster::CommandLatency& latency) {
+    void add_histogram(const LatencySource& source, const cluster::CommandLatency& latency) {
         const auto& bounds = cluster::CommandLatency::kBoundsMs;
-        const Labels labels{{"cluster_id", decimal(service.first)},
-                            {"service_id", decimal(service.second)}};
+        const auto& [cluster_id, service_id, handler] = source;
+        const Metric& metric = handler.empty() ? kLatency : kHandlerLatency;
+        Labels labels{{"cluster_id", decimal(cluster_id)}, {"service_id", decimal(service_id)}};
+        if (!handler.empty()) labels.push_back({"handler", handler});
         std::uint64_t count = 0;
         for (std::size_t i = 0; i < latency.buckets.size(); ++i) {
             count += latency.buckets.at(i);
@@ -167,11 +177,11 @@ class CounterMetrics {
                 {"le", i < bounds.size()
                            ? fmt::format("{:#}", static_cast<double>(bounds.at(i)) / 1000)
                            : "+Inf"});
-            metrics_.add(kLatency, std::move(bounded), static_cast<std::int64_t>(count), 0,
+            metrics_.add(metric, std::move(bounded), static_cast<std::int64_t>(count), 0,
                          "_bucket");
         }
-        metrics_.add(kLatency, labels, static_cast<std::int64_t>(count), 0, "_count");
-        metrics_.add(kLatency, labels, static_cast<double>(latency.sum_us) / 1e6, 0, "_sum");
+        metrics_.add(metric, labels, static_cast<std::int64_t>(count), 0, "_count");
+        metrics_.add(metric, labels, static_cast<double>(latency.sum_us) / 1e6, 0, "_sum");
     }
 
     void add_client_info(const CounterSample& counter) {
@@ -256,6 +266,12 @@ class CounterMetrics {
             case LabelSource::service_metric: {
                 auto labels = labels_of(LabelSource::service, counter);
                 labels->push_back({"name", std::string(word_after(counter.label, "name="))});
+                return labels;
+            }
+            case LabelSource::handler: {
+                auto labels = labels_of(LabelSource::service, counter);
+                labels->push_back({"handler", std::string(word_after(counter.label, "handler="))});
+                labels->push_back({"outcome", std::string(word_after(counter.label, "outcome="))});
                 return labels;
             }
             case LabelSource::consumer: {
@@ -411,9 +427,8 @@ class CounterMetrics {
     std::size_t others_ = 0;
     const CounterSample* software_ = nullptr;
     const CounterSample* protocol_ = nullptr;
-    std::map<std::int32_t, std::int64_t> sessions_;  // by cluster id
-    std::map<std::pair<std::int32_t, std::int32_t>, cluster::CommandLatency>
-        latencies_;  // by service
+    std::map<std::int32_t, std::int64_t> sessions_;               // by cluster id
+    std::map<LatencySource, cluster::CommandLatency> latencies_;  // by service
     std::unordered_map<std::int64_t, Ends> ends_;
 };
 

@@ -26,6 +26,7 @@ enum class LabelSource : std::uint8_t {
     cluster,         ///< cluster_id
     service,         ///< cluster_id, service_id
     consumer,        ///< the same, and consumer from the label
+    handler,         ///< cluster_id, service_id, and handler and outcome from the label
     service_metric,  ///< cluster_id, service_id, and name from the label
 };
 

@@ -14,7 +14,17 @@ namespace {
 constexpr platform::sim::Range kSessionLengthNs{500 * kNanosPerMilli, 10 * kNanosPerSecond};
 constexpr platform::sim::Range kCommandPauseNs{0, 80 * kNanosPerMilli};
 constexpr std::uint32_t kCommandBurstPpm = 300'000;
+/// The caller's length follows in one byte.
+constexpr std::string_view kCallerMark = "\xF7WHO\x9C\x9C";
 }  // namespace
+
+void separate_caller(LogEntry& entry) {
+    std::string& message = entry.message;
+    if (!message.starts_with(kCallerMark) || message.size() == kCallerMark.size()) return;
+    const auto length = static_cast<unsigned char>(message[kCallerMark.size()]);
+    entry.caller = message.substr(kCallerMark.size() + 1, length);
+    message.erase(0, kCallerMark.size() + 1 + length);
+}
 
 CommandRequest make_request(int client, std::int64_t number, platform::sim::Prng& prng) {
     return {client, number, [&prng](std::int64_t min, std::int64_t max) {
@@ -68,7 +78,7 @@ void CommandClient::run_session(client::Aeron& aeron, platform::Platform platfor
 int CommandClient::send_if_due(cluster::AsyncClusterClient& session) {
     if (!is_alive() || !session.is_connected() || the_run().now_ns() < next_send_ns_) return 0;
     if (!command_) generate_command();
-    if (!command_ || session.offer(*command_) <= 0) return 0;
+    if (!command_ || session.offer(caller_prefix_ + *command_) <= 0) return 0;
     record(ClientEvent::Kind::command, session.cluster_session_id(),
            *std::exchange(command_, std::nullopt));
     auto& prng = the_run().prng();
@@ -81,9 +91,17 @@ void CommandClient::generate_command() {
     CommandRequest request = make_request(spec_.index, command_count_++, command_prng_);
     try {
         std::string command = spec_.options.command(request);
-        if (command.size() > kMaxSimulatedMessageLength) {
+        if (request.caller.size() > cluster::kMaxKeyLength)
+            throw Error("a caller may have at most 255 bytes");
+        caller_prefix_.clear();
+        if (!request.caller.empty())
+            caller_prefix_.append(kCallerMark)
+                .append(1, static_cast<char>(request.caller.size()))
+                .append(request.caller);
+        const std::size_t limit = kMaxSimulatedMessageLength - caller_prefix_.size();
+        if (command.size() > limit) {
             throw Error(fmt::format("the command has {} bytes, but the limit is {}", command.size(),
-                                    kMaxSimulatedMessageLength));
+                                    limit));
         }
         command_ = std::move(command);
     } catch (const std::exception& error) {

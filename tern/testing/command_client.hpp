@@ -15,6 +15,9 @@ namespace tern::testkit {
 [[nodiscard]] CommandRequest make_request(int client, std::int64_t number,
                                           platform::sim::Prng& prng);
 
+/// Moves the caller that a CommandClient has put before a command into the entry's own field.
+void separate_caller(LogEntry& entry);
+
 class CommandClient final : public sim::Actor {
   public:
     /// The referents must outlive the client.
@@ -39,6 +42,7 @@ class CommandClient final : public sim::Actor {
     platform::sim::Prng command_prng_;
     std::int64_t command_count_ = 0;
     std::optional<std::string> command_;  // generated, but not sent yet
+    std::string caller_prefix_;           // for that command
     std::int64_t next_send_ns_ = 0;
 };
 

@@ -27,6 +27,7 @@ struct LogEntry {
     cluster::OfflineSession session{};    ///< for session_open
     cluster::CloseReason close_reason{};  ///< for session_close
     cluster::OfflineTerm term{};          ///< for new_term
+    std::string caller{};                 ///< for a command that was sent with one
     bool operator==(const LogEntry&) const = default;
 };
 
@@ -52,6 +53,7 @@ struct AnsweredQuery {
     std::string request{};
     bool has_failed = false;  ///< A refusal is no failure, and has its reply.
     std::string reply{};      ///< the error, if it has failed
+    std::string caller{};
 };
 
 struct History {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "tern/cluster/service/snapshot_records.hpp"
+#include "tern/testing/command_client.hpp"
 #include "tern/testing/descriptions.hpp"
 
 namespace tern::testkit {
@@ -37,7 +38,8 @@ class MemberService final : public cluster::ClusteredService {
         if (replica_.service() == nullptr) return {};
         cluster::ServiceInterfaces interfaces = replica_.service()->service_interfaces();
         interfaces.tables = nullptr;  // Only the replica's own host may change its state.
-        interfaces.transact = interfaces.run_timer = nullptr;
+        interfaces.transact = nullptr;
+        interfaces.run_timer = nullptr;
         interfaces.store = nullptr;
         if (!interfaces.query) return interfaces;
         // The replica's own host must know of the query, in order to refuse what it sends.
@@ -124,6 +126,7 @@ class MemberService final : public cluster::ClusteredService {
 
     void apply(LogEntry entry) {
         if (!is_observed()) return;
+        if (entry.kind == LogEntry::Kind::command) separate_caller(entry);
         entry.point = {cluster_->log_position(), cluster_->time()};
         const Outcome outcome = runs_.is_needed() ? runs_.apply(entry) : replica_.apply(entry);
         log_.applied(member_id_, cluster_->role(), entry, outcome);

@@ -156,7 +156,7 @@ class Replay {
 
     static Outcome answer(Replica& replica, AnsweredQuery& query) {
         try {
-            query.reply = replica.query("", as_bytes(query.request));
+            query.reply = replica.query(query.caller, as_bytes(query.request));
             return {.query_reply = query.reply};
         } catch (const cluster::Refusal& refusal) {
             query.reply = refusal.reply();
@@ -226,6 +226,7 @@ std::vector<AnsweredQuery> generate_queries(const SimulationOptions& options,
         CommandRequest request =
             make_request(static_cast<int>(number % options.clients), number, prng);
         queries.push_back({applied.entry.point.position, options.query(request)});
+        queries.back().caller = request.caller;
     }
     return queries;
 }

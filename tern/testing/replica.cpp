@@ -10,6 +10,17 @@
 #include "tern/testing/descriptions.hpp"
 
 namespace tern::testkit {
+namespace {
+
+void deliver_as_caller(cluster::OfflineHost& host, const LogEntry& entry) {
+    std::string principal = entry.caller;
+    if (!entry.caller.empty()) host.swap_principal(entry.id, principal);
+    host.deliver_message(entry.point, entry.id, as_bytes(entry.message));
+    // An exception ends the run, so the session needs its principal back only here.
+    if (!entry.caller.empty()) host.swap_principal(entry.id, principal);
+}
+
+}  // namespace
 
 Outcome Replica::start(const cluster::OfflineSnapshot* snapshot) {
     return observe(snapshot == nullptr ? "starting" : "loading a snapshot", [&] {
@@ -78,7 +89,7 @@ void deliver_entry(cluster::OfflineHost& host, const LogEntry& entry) {
             return host.close_session(entry.point, entry.id, entry.close_reason);
         case LogEntry::Kind::command:
         case LogEntry::Kind::offered_message:
-            return host.deliver_message(entry.point, entry.id, as_bytes(entry.message));
+            return deliver_as_caller(host, entry);
         case LogEntry::Kind::timer:
             return host.fire_timer(entry.point, entry.id);
         case LogEntry::Kind::new_term:

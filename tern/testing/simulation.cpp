@@ -2,10 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/client/named_request.hpp"
 #include "tern/logbuffer/position.hpp"
+#include "tern/testing/descriptions.hpp"
 #include "tern/testing/replay_checks.hpp"
 #include "tern/testing/simulated_cluster.hpp"
 
@@ -34,6 +38,30 @@ void validate(const SimulationOptions& options) {
             "service must return a new instance each time");
 }
 
+/// A run in which the handlers have hardly changed the state has checked almost nothing.
+std::optional<Failure> check_refusals(const History& history) {
+    constexpr std::int64_t kLeastPercentApplied = 5;
+    std::map<std::string_view, std::int64_t> refusals;
+    std::int64_t commands = 0;
+    std::int64_t refused = 0;
+    for (const auto& [entry, outputs] : history.log) {
+        if (entry.kind != LogEntry::Kind::command ||
+            !cluster::NamedRequest::read(as_bytes(entry.message)))
+            continue;
+        ++commands;
+        if (outputs.size() != 1 || !cluster::problem_status(outputs[0].message)) continue;
+        ++refused;
+        ++refusals[outputs[0].message];
+    }
+    if ((commands - refused) * 100 >= commands * kLeastPercentApplied) return std::nullopt;
+    const auto most = std::ranges::max_element(refusals, {}, [](auto& it) { return it.second; });
+    return Failure{
+        .culprit = Failure::Culprit::test,
+        .problem = fmt::format("The service has refused {} of {} commands, most often with {}",
+                               refused, commands, quote(most->first, kMaxQuotedErrorLength)),
+        .likely_cause = "The test's commands are invalid, or it never creates what they need."};
+}
+
 /// The replay's finding comes first, because it isolates the cause. It also explains what a faulty
 /// service may have done to the cluster, for which Tern would otherwise be blamed.
 std::optional<Failure> check_seed(const SimulationOptions& options, History& history) {
@@ -49,6 +77,7 @@ std::optional<Failure> check_seed(const SimulationOptions& options, History& his
     if (replay.failure && (!observed || replay.failure->culprit == Failure::Culprit::service))
         return replay.failure;
     if (observed) return observed;
+    if (auto failure = check_refusals(history)) return failure;
     history.final_service = std::move(replay.final_service);
     if (runs->is_needed()) history.final_service = {runs, runs->service()};
     return std::nullopt;

@@ -33,6 +33,8 @@ struct CommandRequest {
     std::int64_t number = 0;  ///< counts this client's commands in this run, from 0
     /// Returns a number from `min` to `max`, both included, that depends only on the seed.
     std::function<std::int64_t(std::int64_t min, std::int64_t max)> random;
+    /// Set it to send the command or the query as this principal, of up to 255 bytes.
+    std::string caller{};
 };
 
 struct SimulationOptions {

@@ -35,6 +35,7 @@ void add_admin_command(Command& tern);
 void add_certs_command(Command& tern);
 void add_kv_command(Command& tern);
 void add_counter_command(Command& tern);
+void add_handler_commands(Command& tern);
 void add_sql_command(Command& tern);
 void add_events_command(Command& tern);
 void add_relay_command(Command& tern);

@@ -36,6 +36,7 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_status_command(tern);
         add_admin_command(tern);
         add_certs_command(tern);
+        add_handler_commands(tern);
         add_kv_command(tern);
         add_counter_command(tern);
         add_sql_command(tern);

@@ -20,6 +20,7 @@ import unittest
 
 from access_files_test import AccessFilesTest
 from events_test import EventsTest
+from handlers_test import HandlersTest
 from http_rig import BATCH, OPENAPI, Caller, Server, enter_test_machine, until, with_members
 from operations_test import OperationsTest
 from proxies_test import ProxiesTest
@@ -30,6 +31,7 @@ from verdict_test import VerdictTest
 __all__ = [
     "AccessFilesTest",
     "EventsTest",
+    "HandlersTest",
     "HttpTest",
     "OperationsTest",
     "ProxiesTest",
@@ -244,7 +246,7 @@ class HttpTest(unittest.TestCase):
         stream = Caller(member.port).open("GET /v1/events", accept=STREAM)
         calls = [member.raw(POST + b"Idempotency-Key: %d\r\n\r\n" % key) for key in range(50)]
         with member.raw(POST), member.raw(LONG_QUERY * 9):
-            Caller(member.port).send("GET /v1/openapi.json")  # The calls have now been read.
+            Caller(member.port).send("GET /v1/live")  # The calls have now been read.
             member.stop()
         self.assertNotIn(b"event: error", stream.read())
         api = Caller(self.member().port)

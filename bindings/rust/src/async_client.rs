@@ -8,6 +8,9 @@ use std::task::{Poll, Waker};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
+use serde::Serialize;
+
 use crate::client::Connection;
 use crate::{ffi, sys, ClientOptions, Error, ErrorKind, Request, Response, Result};
 
@@ -76,6 +79,24 @@ impl AsyncClient {
     /// Returns a reply that reflects everything acknowledged or read before. It logs nothing.
     pub async fn query(&self, request: impl AsRef<[u8]>) -> Result<Vec<u8>> {
         Ok(self.request(Request::query(&request)).await?.reply)
+    }
+
+    /// Applies a named command once, and returns its result.
+    pub async fn call_handler<R: DeserializeOwned>(
+        &self,
+        name: &str,
+        arguments: impl Serialize,
+    ) -> Result<R> {
+        self.request(Request::command(&crate::named(name, arguments)?)).await?.json()
+    }
+
+    /// Makes a named query, and returns its result.
+    pub async fn query_handler<R: DeserializeOwned>(
+        &self,
+        name: &str,
+        arguments: impl Serialize,
+    ) -> Result<R> {
+        self.request(Request::query(&crate::named(name, arguments)?)).await?.json()
     }
 
     /// Makes any call or query.

@@ -11,7 +11,9 @@ use std::ptr::NonNull;
 use std::thread::{self, ThreadId};
 
 use crate::ffi::{self, Handle, Zeroed};
-use crate::{events, store, sys, CloseReason, Context, Result, Role, Session, StateMachine};
+use crate::{
+    events, store, sys, CloseReason, Context, Handlers, Result, Role, Session, StateMachine,
+};
 
 /// `save` hands over about this much of a snapshot at a time.
 const SAVE_PART_BYTES: usize = 64 * 1024;
@@ -33,6 +35,9 @@ impl<S: StateMachine> Hosted<S> {
         open: impl FnOnce(&sys::tern_service, &mut sys::tern_handle) -> i32,
     ) -> Result<Self> {
         let mut table = table::<S>()?;
+        let handlers = Handlers::of(S::handlers).describe();
+        let handlers = handlers.map(|text| ffi::c_string("a handler", text)).transpose()?;
+        table.handlers = handlers.as_ref().map_or(std::ptr::null(), |text| text.as_ptr());
         let factory = NonNull::from(Box::leak(Box::new(Box::new(factory) as Factory<S>)));
         table.user = factory.as_ptr().cast();
         let open = |events| {
@@ -73,6 +78,7 @@ pub struct Instance<S> {
     /// A raw pointer from a Box, because `saving` borrows from it. It is `None` after `take`.
     service: Option<NonNull<S>>,
     saving: Option<Saving>,
+    handlers: Handlers<S>,
 }
 
 /// The rest of a snapshot. The iterator need not be `Send`, so only its own thread may touch it.
@@ -166,6 +172,7 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         on_version_change: Some(on_version_change::<S>),
         on_role_change: Some(on_role_change::<S>),
         on_query: S::ANSWERS_QUERIES.then_some(on_query::<S>),
+        on_handler: Some(on_handler::<S>),
         oldest_version: (*S::VERSIONS.start()).into(),
         newest_version: (*S::VERSIONS.end()).into(),
         canonical_snapshots: S::CANONICAL_SNAPSHOTS.into(),
@@ -315,13 +322,44 @@ unsafe extern "C" fn on_query<S: StateMachine>(
     }
 }
 
-unsafe extern "C" fn create<S>(user: *mut c_void, instance: *mut *mut c_void) -> i32 {
+unsafe extern "C" fn on_handler<S: StateMachine>(
+    instance: *mut c_void,
+    context: sys::tern_context,
+    index: i32,
+    arguments: *const c_char,
+    length: usize,
+) -> i32 {
+    guard(
+        || format!("a handler of {}", type_name::<S>()),
+        || {
+            // SAFETY: The instance and the bytes are this callback's. Callbacks do not overlap, and
+            // `service` has ended the only other borrow.
+            unsafe {
+                let instance = Instance::<S>::from_raw(instance);
+                let service = instance.service()?.as_mut();
+                instance.handlers.run(
+                    index as usize,
+                    service,
+                    context,
+                    ffi::slice(arguments, length),
+                )?;
+            }
+            Ok(sys::TERN_OK)
+        },
+    )
+}
+
+unsafe extern "C" fn create<S: StateMachine>(user: *mut c_void, instance: *mut *mut c_void) -> i32 {
     guard(
         || format!("the factory of {}", type_name::<S>()),
         || {
             // SAFETY: `Hosted` keeps the factory until the handle is closed.
             let service = Box::new(unsafe { &*user.cast::<Factory<S>>() }());
-            let new = Instance { service: Some(Box::leak(service).into()), saving: None };
+            let new = Instance {
+                service: Some(Box::leak(service).into()),
+                saving: None,
+                handlers: Handlers::of(S::handlers),
+            };
             // SAFETY: The library passes a writable pointer.
             unsafe { instance.write(Box::into_raw(Box::new(new)).cast()) };
             Ok(sys::TERN_OK)

@@ -4,7 +4,9 @@ use std::fmt::Display;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use crate::{ffi, store, sys, Error, ErrorKind, Result, Rows, SqlError, Value};
+use serde::Serialize;
+
+use crate::{ffi, handlers, store, sys, Error, ErrorKind, Problem, Result, Rows, SqlError, Value};
 
 /// The id of a client's session. It is the same on every member, so a service may save it.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
@@ -27,7 +29,7 @@ pub struct Context {
 impl Context {
     #[inline]
     pub(crate) fn new(raw: sys::tern_context, session: i64) -> Self {
-        let sender = (session != sys::TERN_NO_SESSION.into()).then_some(Session(session));
+        let sender = (session != i64::from(sys::TERN_NO_SESSION)).then_some(Session(session));
         Self { raw, sender, refused: None, on_one_thread: PhantomData }
     }
 
@@ -99,6 +101,44 @@ impl Context {
         // SAFETY: The library validates the context and copies the bytes.
         let status = unsafe { sys::tern_refuse(self.raw, bytes.as_ptr().cast(), bytes.len()) };
         ffi::check(status).expect("cannot refuse");
+    }
+
+    pub(crate) fn refuse_unnamed(&self) {
+        let message = "the service takes only requests that name a handler".into();
+        Problem { message, ..Problem::new(400, "invalid") }.refuse(self.raw).expect(CURRENT);
+    }
+
+    /// Returns the principal for whom the running handler works, which is empty without security.
+    /// It panics outside a handler.
+    #[track_caller]
+    pub fn caller(&self) -> String {
+        // SAFETY: The library validates the context, and the output is writable.
+        let name = ffi::get(|out| unsafe { sys::tern_get_caller(self.raw, out) });
+        // SAFETY: The bytes are valid during the callback.
+        String::from_utf8_lossy(unsafe { name.expect("cannot name the caller").as_slice() }).into()
+    }
+
+    /// Runs a named command once, after this delay and for the same caller, and returns its id.
+    /// Only the handler of a command may call this and [`cancel`](Self::cancel).
+    pub fn schedule(
+        &mut self,
+        delay: Duration,
+        name: &str,
+        arguments: impl Serialize,
+    ) -> Result<i64> {
+        let (text, mut id) = (handlers::encode_arguments(arguments)?, 0);
+        let [name, arguments] = [name.as_bytes(), &text].map(sys::tern_bytes::new);
+        // SAFETY: The library validates the context and copies the bytes, and the output is writable.
+        ffi::check(unsafe {
+            sys::tern_schedule_command(self.raw, ffi::nanos(delay), name, arguments, &mut id)
+        })?;
+        Ok(id)
+    }
+
+    /// Returns false if that command has already run, or was cancelled before.
+    pub fn cancel(&mut self, id: i64) -> Result<bool> {
+        // SAFETY: The library validates the context.
+        ffi::ready(unsafe { sys::tern_cancel_command(self.raw, id) })
     }
 
     /// Makes the current entry fail when its callback returns, as a panic would.

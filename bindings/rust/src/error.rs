@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::Cursor;
+use crate::{Cursor, Problem};
 
 /// The result of an operation that can fail.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -105,6 +105,11 @@ impl Error {
     /// Returns the service's reply, after [`Refusal::ByService`].
     pub fn reply(&self) -> Option<&[u8]> {
         self.reply.as_deref()
+    }
+
+    /// Returns the refusal, if a handler has refused the request.
+    pub fn problem(&self) -> Option<Problem> {
+        Problem::parse(self.reply()?)
     }
 
     /// Returns the oldest cursor that works, after a read has failed with [`Refusal::Trimmed`].

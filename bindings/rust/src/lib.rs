@@ -13,6 +13,7 @@ mod context;
 mod error;
 mod events;
 mod ffi;
+mod handlers;
 mod harness;
 mod history;
 mod member;
@@ -30,6 +31,7 @@ pub use client::{CallId, Client, ClientOptions, Event, FollowEvents, PlainClient
 pub use context::{Context, Session};
 pub use error::{Error, ErrorKind, Refusal, Result};
 pub use events::{Cursor, EventOptions, EventStatus, ServiceEvent};
+pub use handlers::{named, Handler, HandlerResult, Handlers, Problem};
 pub use harness::{Harness, Snapshot};
 pub use history::{AnsweredQuery, ClientEvent, Entry, EntryKind, Output, Run};
 pub use member::{run_service, Member};

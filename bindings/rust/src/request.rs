@@ -140,6 +140,13 @@ pub struct Response {
 }
 
 impl Response {
+    /// Decodes the result of a handler.
+    pub fn json<R: serde::de::DeserializeOwned>(&self) -> Result<R> {
+        serde_json::from_slice(&self.reply).map_err(|error| {
+            Error::new(ErrorKind::ReplyLost, format!("cannot decode the result: {error}"))
+        })
+    }
+
     /// # Safety
     /// Everything that `raw` points to must be valid.
     pub(crate) unsafe fn copy(raw: &sys::tern_response, is_query: bool) -> Result<Self> {
@@ -220,6 +227,25 @@ macro_rules! request_methods {
         /// Returns a reply that reflects everything acknowledged or read before. It logs nothing.
         pub fn query(self: $receiver, request: impl AsRef<[u8]>) -> Result<Vec<u8>> {
             Ok(self.read(request)?.reply)
+        }
+
+        /// Applies a named command once, and returns its result. For a key or a caller, make a
+        /// [`Request`] of [`named`](crate::named).
+        pub fn call_handler<R: serde::de::DeserializeOwned>(
+            self: $receiver,
+            name: &str,
+            arguments: impl serde::Serialize,
+        ) -> Result<R> {
+            self.request(Request::command(&crate::named(name, arguments)?))?.json()
+        }
+
+        /// Makes a named query, and returns its result.
+        pub fn query_handler<R: serde::de::DeserializeOwned>(
+            self: $receiver,
+            name: &str,
+            arguments: impl serde::Serialize,
+        ) -> Result<R> {
+            self.read(crate::named(name, arguments)?)?.json()
         }
 
         /// Like `query`, with the cursor from which events continue the reply without a gap.

@@ -63,6 +63,15 @@ impl CommandRequest {
         number
     }
 
+    /// Sends this command or query as that principal, of up to 255 bytes.
+    pub fn call_as(&mut self, caller: impl AsRef<[u8]>) {
+        let name = caller.as_ref();
+        // SAFETY: The library validates the context and copies the bytes.
+        let status =
+            unsafe { sys::tern_set_caller(self.context, name.as_ptr().cast(), name.len()) };
+        ffi::check(status).expect("cannot set the caller");
+    }
+
     /// Returns one of the choices, which depends only on the seed. It panics if there are none.
     pub fn choose<T: Clone>(&mut self, choices: &[T]) -> T {
         choices[self.random(0..=choices.len() as i64 - 1) as usize].clone()

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use crate::{Context, EventOptions, Session};
+use crate::{Context, EventOptions, Handlers, Session};
 
 /// The result of [`StateMachine::load`], in which `?` works on any error.
 pub type LoadResult = Result<(), Box<dyn std::error::Error>>;
@@ -65,8 +65,18 @@ pub trait StateMachine: 'static {
     /// Otherwise only that entry fails, and what it has changed stays changed.
     const STOPS_ON_PANIC: bool = true;
 
-    /// Applies a command, or a message from [`Context::offer`].
-    fn on_message(&mut self, cx: &mut Context, message: &[u8]);
+    /// Adds the named commands and queries. They imply calls and queries.
+    fn handlers(handlers: &mut Handlers<Self>)
+    where
+        Self: Sized,
+    {
+    }
+
+    /// Applies a command, or a message from [`Context::offer`]. It gets no named requests, and by
+    /// default refuses everything else.
+    fn on_message(&mut self, cx: &mut Context, message: &[u8]) {
+        cx.refuse_unnamed();
+    }
 
     /// Returns the whole state as records in a format of your choice. `version` is the service
     /// version in force. Records are taken as they are written, so a lazy iterator saves a large

@@ -34,6 +34,16 @@ impl Value {
         }
     }
 
+    fn json(&self) -> serde_json::Value {
+        match self {
+            Self::Null => serde_json::Value::Null,
+            Self::Integer(integer) => (*integer).into(),
+            Self::Real(real) => (*real).into(),
+            Self::Text(text) => text.as_str().into(),
+            Self::Blob(blob) => blob.as_slice().into(),
+        }
+    }
+
     /// The result points into `self`.
     fn raw(&self) -> sys::tern_sql_value {
         let (kind, integer, real, bytes): (_, _, _, &[u8]) = match self {
@@ -88,12 +98,21 @@ pub struct Rows {
     pub rows: Vec<Vec<Value>>,
     /// The number of rows that an INSERT, UPDATE or DELETE has changed.
     pub changes: i64,
+    /// The names of the columns. It is empty if there is no row.
+    pub columns: Vec<String>,
 }
 
 impl Rows {
     /// Returns the first value of the first row, if there is one.
     pub fn value(&self) -> Option<&Value> {
         self.rows.first()?.first()
+    }
+
+    /// Fills a struct from each row, by the names of the columns.
+    pub fn parse<T: serde::de::DeserializeOwned>(&self) -> serde_json::Result<Vec<T>> {
+        let field = |(name, value): (&String, &Value)| (name.clone(), value.json());
+        let object = |row: &Vec<Value>| self.columns.iter().zip(row).map(field).collect();
+        self.rows.iter().map(|row| serde_json::from_value(object(row))).collect()
     }
 }
 
@@ -138,7 +157,15 @@ pub fn execute(cx: sys::tern_context, sql: &str, arguments: &[Value]) -> Result<
     let values = unsafe { std::slice::from_raw_parts(result.values, result.row_count * width) };
     // SAFETY: So are their bytes.
     let copy = |row: &[_]| row.iter().map(|raw| unsafe { Value::copy(raw) }).collect();
-    Ok(Rows { rows: values.chunks(width.max(1)).map(copy).collect(), changes: result.changes })
+    // SAFETY: And so are the names.
+    let name =
+        |index| unsafe { String::from_utf8_lossy((*result.columns.add(index)).as_slice()).into() };
+    let columns = (0..width.min(values.len())).map(name).collect();
+    Ok(Rows {
+        rows: values.chunks(width.max(1)).map(copy).collect(),
+        changes: result.changes,
+        columns,
+    })
 }
 
 /// Calls `action` with the schema as the library takes it.

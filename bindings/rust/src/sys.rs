@@ -182,6 +182,16 @@ pub struct tern_service {
     pub reads_only_store: i64,
     pub replies_depend_on_member: i64,
     pub fails_before_changes: i64,
+    pub handlers: *const ::std::os::raw::c_char,
+    pub on_handler: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            index: i32,
+            arguments: *const ::std::os::raw::c_char,
+            length: usize,
+        ) -> i32,
+    >,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]
@@ -264,6 +274,30 @@ extern "C" {
         reply: *const ::std::os::raw::c_void,
         length: usize,
     ) -> i32;
+}
+extern "C" {
+    pub fn tern_refuse_with(
+        context: tern_context,
+        http_status: i32,
+        code: tern_bytes,
+        message: tern_bytes,
+        detail: tern_bytes,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_get_caller(context: tern_context, caller: *mut tern_bytes) -> i32;
+}
+extern "C" {
+    pub fn tern_schedule_command(
+        context: tern_context,
+        delay_ns: i64,
+        name: tern_bytes,
+        arguments: tern_bytes,
+        id: *mut i64,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_cancel_command(context: tern_context, id: i64) -> i32;
 }
 extern "C" {
     pub fn tern_write_record(
@@ -676,6 +710,13 @@ extern "C" {
     pub fn tern_set_command(
         context: tern_context,
         command: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_set_caller(
+        context: tern_context,
+        caller: *const ::std::os::raw::c_void,
         length: usize,
     ) -> i32;
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log"
 	"net/http"
 	"os"
@@ -21,6 +22,9 @@ import (
 type operation struct {
 	ID, Client, Target, Count                     int
 	Op, Data, Name, CA, Cert, User, Secret, Until string
+	Caller                                        string
+	Arguments                                     any
+	Delay                                         float64
 	OwnTransport                                  bool `json:"own_transport"`
 	Key                                           *string
 	Cursor                                        ternhttp.Cursor
@@ -60,6 +64,40 @@ func consume(client *ternhttp.Client, name string) (count int, err error) {
 		return nil, nil
 	})
 	return count, err
+}
+
+// work is described in ../driven_client.py.
+func work(client *ternhttp.Client, op operation) (begun []int, err error) {
+	var mutex sync.Mutex
+	payment := func(event ternhttp.Event) (it struct{ ID, Account int }) {
+		must(0, json.Unmarshal(event.Data, &it))
+		return it
+	}
+	report := func(event ternhttp.Event, failure error) ([]byte, error) {
+		return ternhttp.Named("report", map[string]any{"id": payment(event).ID, "is_paid": failure == nil})
+	}
+	key := func(event ternhttp.Event) string { return fmt.Sprint(payment(event).Account) }
+	worker := ternhttp.Worker{Concurrency: op.Count, Key: key, Attempts: 3, OnFailure: report}
+	err = client.ConsumeWith(context.Background(), "payments", worker, func(_ context.Context, event ternhttp.Event) ([]byte, error) {
+		mutex.Lock()
+		begun = append(begun, payment(event).ID)
+		mutex.Unlock()
+		time.Sleep(seconds(op.Delay))
+		if payment(event).ID%100 == 7 {
+			return nil, errors.New("the provider has failed")
+		}
+		return report(event, nil)
+	})
+	return begun, err
+}
+
+func runHandler(ctx context.Context, run func(context.Context, ternhttp.Request, any) error, op operation) (result any, err error) {
+	request := ternhttp.Request{Name: op.Name, Arguments: op.Arguments, Caller: op.Caller}
+	if op.Key != nil {
+		request.Key = *op.Key
+	}
+	err = run(ctx, request, &result)
+	return result, err
 }
 
 func open(op operation) error {
@@ -119,6 +157,12 @@ func perform(ctx context.Context, op operation, data []byte) (_ any, err error) 
 		return describe(events, err)
 	case "consume":
 		return consume(client, op.Name)
+	case "call_handler":
+		return runHandler(ctx, client.CallHandler, op)
+	case "query_handler":
+		return runHandler(ctx, client.QueryHandler, op)
+	case "work":
+		return work(client, op)
 	case "event_status":
 		return client.EventStatus(ctx)
 	case "add_consumer":
@@ -145,14 +189,18 @@ func respond(ctx context.Context, op operation) {
 		defer cancel()
 	}
 	result := struct {
-		ID    int `json:"id"`
-		Value any `json:"value"`
+		ID      int               `json:"id"`
+		Value   any               `json:"value"`
+		Problem *ternhttp.Problem `json:"problem"`
 		*ternhttp.Error
 	}{ID: op.ID}
 	data := must(hex.DecodeString(op.Data))
 	var err error
 	if result.Value, err = perform(ctx, op, data); err != nil && !errors.As(err, &result.Error) {
 		result.Error = &ternhttp.Error{Code: "usage", Message: err.Error()}
+	}
+	if result.Error != nil {
+		result.Problem = result.Error.Problem()
 	}
 	copy(data, "A caller may reuse its buffer.")
 	must(os.Stdout.Write(append(must(json.Marshal(result)), '\n')))

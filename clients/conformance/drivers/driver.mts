@@ -2,14 +2,20 @@
 
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { Client, type ServiceEvent, TernError, text } from "tern-http";
+import { Client, named, type ServiceEvent, TernError, text } from "tern-http";
 
 type Texts =
   "op" | "data" | "key" | "cursor" | "name" | "ca" | "cert" | "user" | "secret" | "until";
 type Numbers =
   "id" | "client" | "target" | "count" | "timeout" | "attempt_timeout" | "key_lifetime";
 type Op = Record<Texts, string> &
-  Record<Numbers, number> & { members: string[]; own_transport?: boolean };
+  Record<Numbers, number> & {
+    caller?: string;
+    arguments?: object;
+    delay: number;
+    members: string[];
+    own_transport?: boolean;
+  };
 
 const clients: Record<number, Client> = {};
 const controllers: Record<number, AbortController> = {};
@@ -21,6 +27,26 @@ const describe = (events: ServiceEvent[]) =>
 
 const ownFetch = (url: string, init: RequestInit) =>
   fetch(url, { ...init, headers: { ...(init.headers as object), "X-Transport": "own" } });
+
+/** ../driven_client.py describes it. */
+async function work(client: Client, op: Op): Promise<number[]> {
+  const begun: number[] = [];
+  const payment = (it: ServiceEvent) =>
+    JSON.parse(text(it.data)) as { id: number; account: number };
+  const report = (event: ServiceEvent, error?: unknown) =>
+    named("report", { id: payment(event).id, is_paid: !error });
+  const pay = async (event: ServiceEvent) => {
+    begun.push(payment(event).id);
+    await new Promise((resume) => setTimeout(resume, ms(op.delay)));
+    if (payment(event).id % 100 === 7) throw new Error("the provider has failed");
+    return report(event);
+  };
+  const key = (event: ServiceEvent) => payment(event).account;
+  await client.consume("payments", pay, {
+    worker: { concurrency: op.count, key, attempts: 3, onFailure: report },
+  });
+  return begun;
+}
 
 async function perform(op: Op, data: Uint8Array): Promise<unknown> {
   const client = clients[op.client];
@@ -63,6 +89,12 @@ async function perform(op: Op, data: Uint8Array): Promise<unknown> {
       });
       return count;
     }
+    case "call_handler":
+      return client.callHandler(op.name, op.arguments, { ...options, caller: op.caller });
+    case "query_handler":
+      return client.queryHandler(op.name, op.arguments, { caller: op.caller });
+    case "work":
+      return work(client, op);
     case "event_status": {
       const { maxBytes, ...rest } = await client.eventStatus();
       return { ...rest, max_bytes: maxBytes };
@@ -90,6 +122,7 @@ async function respond(op: Op): Promise<void> {
       ...it,
       error: it instanceof TernError ? it.code : "usage",
       message: it.message,
+      problem: it instanceof TernError ? it.problem : undefined,
       reply_base64:
         it instanceof TernError && it.reply ? btoa(String.fromCharCode(...it.reply)) : undefined,
     }),

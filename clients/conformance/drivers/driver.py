@@ -11,6 +11,7 @@ import os
 import ssl
 import sys
 import threading
+import time
 import urllib.parse
 
 import tern_http
@@ -76,6 +77,41 @@ def consume(client, name):
     return len(handled)
 
 
+def work(client, op):
+    """driven_client.py describes it."""
+    begun = []
+
+    def payment(event):
+        return json.loads(event.data)
+
+    def report(event, error=None):
+        return tern_http.named("report", {"id": payment(event)["id"], "is_paid": error is None})
+
+    def finish(event):
+        if payment(event)["id"] % 100 == 7:
+            raise ValueError("the provider has failed")
+        return report(event)
+
+    def pay(event):
+        begun.append(payment(event)["id"])
+        time.sleep(op["delay"])
+        return finish(event)
+
+    async def pay_later(event):
+        begun.append(payment(event)["id"])
+        await asyncio.sleep(op["delay"])
+        return finish(event)
+
+    worker = tern_http.Worker(
+        concurrency=op["count"],
+        key=lambda it: payment(it)["account"],
+        attempts=3,
+        on_failure=report,
+    )
+    client.consume("payments", pay_later if loop else pay, worker)
+    return begun
+
+
 def follow(client, op):
     for count, event in enumerate(client.events(op.get("cursor")), 1):
         yield event
@@ -133,6 +169,13 @@ def perform(op):
             return describe(follow(client, op))
         case "consume":
             return consume(client, op["name"])
+        case "call_handler":
+            options = {"key": op.get("key"), "caller": op.get("caller")}
+            return client.call_handler(op["name"], op.get("arguments"), **options)
+        case "query_handler":
+            return client.query_handler(op["name"], op.get("arguments"), caller=op.get("caller"))
+        case "work":
+            return work(client, op)
         case "cancel":
             tasks[str(op["target"])].cancel()
         case "event_status":
@@ -156,7 +199,7 @@ def respond(op):
     try:
         result = {"value": perform(op)}
     except tern_http.Error as error:
-        result = {**vars(error), "error": error.code}
+        result = {**vars(error), "error": error.code, "problem": error.problem}
         if (reply := result.pop("reply")) is not None:
             result["reply_base64"] = base64.b64encode(reply).decode()
     except ValueError as error:

@@ -5,7 +5,7 @@ import { fetchPlatform } from "./fetch.js";
 import type { ClientOptions } from "./types.js";
 
 export * from "./types.js";
-export { text } from "./wire.js";
+export { named, text } from "./wire.js";
 
 export interface BrowserClientOptions extends ClientOptions {
   /** Only Node uses it. A program for Node gets these types if it is bundled. */

@@ -3,7 +3,9 @@
 import { consume } from "./consumer.js";
 import { Dispatcher } from "./dispatcher.js";
 import type { Platform, Response } from "./platform.js";
+import { Pool } from "./pool.js";
 import {
+  type CallerOptions,
   type CallOptions,
   type ClientOptions,
   type EventStatus,
@@ -12,6 +14,7 @@ import {
   type RequestOptions,
   type ServiceEvent,
   TernError,
+  type WorkerOptions,
 } from "./types.js";
 import * as wire from "./wire.js";
 
@@ -37,6 +40,18 @@ function withBody(method: string, path: string, value: Uint8Array | string, limi
 function checked(value: string, pattern: RegExp, what: string): string {
   if (typeof value === "string" && pattern.test(value)) return value;
   throw invalid(`${JSON.stringify(value)} is not ${what}`);
+}
+
+function callerHeader(caller?: string): Record<string, string> {
+  return caller === undefined ? {} : { "Tern-Caller": encodeURIComponent(caller) };
+}
+
+function decodeResult(reply: Uint8Array): unknown {
+  try {
+    return JSON.parse(wire.text(reply));
+  } catch {
+    throw new TernError("reply_lost", "reply_lost", "the result is not JSON");
+  }
 }
 
 function consumer(name: string): string {
@@ -99,11 +114,28 @@ export class BaseClient {
 
   /** Applies a command once and returns its reply. Concurrent calls travel in batches. */
   async call(command: Uint8Array | string, options: CallOptions = {}): Promise<Uint8Array> {
-    const request = { ...withBody("POST", "/v1/call", command, wire.MAX_BODY), writes: true };
-    if (options.key === undefined) return this.#dispatcher.run("calls", request, options);
-    const rule = "a key of 1 to 255 printable ASCII characters without spaces at its ends";
-    const headers = { "Idempotency-Key": checked(options.key, wire.KEY, rule) };
-    return this.#dispatcher.run("singles", { ...request, headers }, options);
+    return this.#call(command, options);
+  }
+
+  /** Applies a named command once, and returns its result. */
+  async callHandler<T = unknown>(
+    name: string,
+    args?: object,
+    options: CallOptions & CallerOptions = {},
+  ): Promise<T> {
+    return decodeResult(await this.#call(wire.named(name, args), options, options.caller)) as T;
+  }
+
+  /** Makes a named query, and returns its result. */
+  async queryHandler<T = unknown>(
+    name: string,
+    args?: object,
+    options: CallerOptions = {},
+  ): Promise<T> {
+    const request = withBody("POST", "/v1/query", wire.named(name, args), wire.MAX_QUERY);
+    const queue = options.caller === undefined ? "queries" : "singles";
+    const headers = callerHeader(options.caller);
+    return decodeResult(await this.#dispatcher.run(queue, { ...request, headers }, options)) as T;
   }
 
   /** Makes a linearizable read. Concurrent queries travel in batches. */
@@ -172,9 +204,19 @@ export class BaseClient {
    * Passes a consumer's events to the handler, in order, until the client is closed. It
    * acknowledges them, and waits through outages. The handler may see an event again after a
    * restart. The signal, an exception of the handler, or an error that waiting cannot cure ends it.
+   * With `worker`, it runs several handlers at once, and tries a failed one again.
    */
-  async consume(name: string, handler: Handler, options?: RequestOptions): Promise<void> {
-    await consume(this, name, handler, options);
+  async consume(
+    name: string,
+    handler: Handler,
+    options?: RequestOptions & { worker?: WorkerOptions },
+  ): Promise<void> {
+    const pool = options?.worker && new Pool(this, handler, options.worker);
+    try {
+      await consume(this, name, pool ? (event) => pool.resultOf(event) : handler, options);
+    } finally {
+      await pool?.close();
+    }
   }
 
   /** Removes a consumer if it exists. */
@@ -185,6 +227,18 @@ export class BaseClient {
   /** Fails unfinished and later requests with the code "closed". */
   close(): void {
     this.#dispatcher.close();
+  }
+
+  #call(command: Uint8Array | string, options: CallOptions, caller?: string) {
+    const headers = callerHeader(caller);
+    const body = withBody("POST", "/v1/call", command, wire.MAX_BODY);
+    const request = { ...body, headers, writes: true };
+    if (options.key === undefined) {
+      return this.#dispatcher.run(caller === undefined ? "calls" : "singleCalls", request, options);
+    }
+    const rule = "a key of 1 to 255 printable ASCII characters without spaces at its ends";
+    headers["Idempotency-Key"] = checked(options.key, wire.KEY, rule);
+    return this.#dispatcher.run("singles", request, options);
   }
 
   #changeConsumer(method: string, name: string, body: string, options?: RequestOptions) {

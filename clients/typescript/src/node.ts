@@ -15,7 +15,7 @@ import { TunnelRefusal, openTunnel, proxyFor } from "./proxy.js";
 import type { ClientOptions } from "./types.js";
 
 export * from "./types.js";
-export { text } from "./wire.js";
+export { named, text } from "./wire.js";
 
 const MAX_FAILED_ADDRESSES = 64;
 

@@ -23,6 +23,20 @@ export class TernError extends Error {
   ) {
     super(message);
   }
+
+  /** It is undefined unless a handler has refused the request. */
+  get problem(): Problem | undefined {
+    const text = new TextDecoder().decode(this.reply);
+    return text.startsWith('{"http_status":') ? (JSON.parse(text) as Problem) : undefined;
+  }
+}
+
+/** The refusal of a handler. */
+export interface Problem {
+  http_status: number;
+  error: string;
+  message: string;
+  detail: Record<string, unknown>;
 }
 
 /** What the client needs of a response from fetch(). */
@@ -62,6 +76,25 @@ export interface CallOptions extends RequestOptions {
    * others get its result. Such calls are not batched.
    */
   key?: string;
+}
+
+export interface CallerOptions extends RequestOptions {
+  /** The user for whom a front end makes the request. Such requests are not batched. */
+  caller?: string;
+}
+
+/** How consume() runs its handler. Results reach the service in the order of their events. */
+export interface WorkerOptions {
+  /** The number of handlers that run at once. The default is 1. */
+  concurrency?: number;
+  /** Events with the same key are handled in order. Without it, only a concurrency of 1 is. */
+  key?(this: void, event: ServiceEvent): string | number;
+  /** How often a failing handler runs for one event. The default is 1. */
+  attempts?: number;
+  /** It doubles with each attempt, up to a minute. The default is 100. */
+  retryDelayMs?: number;
+  /** Returns the result of an event whose last attempt has failed. Without it, the loop ends. */
+  onFailure?(this: void, event: ServiceEvent, error: unknown): Result | Promise<Result>;
 }
 
 /** A query's reply, and the last event that it reflects if the service has events. */

@@ -27,6 +27,18 @@ export function text(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
+/** Returns the bytes that call a handler, such as a worker's result. */
+export function named(name: string, args: object = {}): Uint8Array {
+  if (!/^[A-Za-z]\w{0,63}$/.test(name)) {
+    const rule = "a name of 1 to 64 letters, digits and underscores";
+    throw new TernError("invalid", "not_applied", `${JSON.stringify(name)} is not ${rule}`);
+  }
+  const request = new TextEncoder().encode(`?NAME?${name} ${JSON.stringify(args)}`);
+  request[0] = 0xf7;
+  request[5] = 0x9c;
+  return request;
+}
+
 export function expect(condition: boolean): asserts condition {
   if (!condition) throw new RangeError("the response is malformed");
 }

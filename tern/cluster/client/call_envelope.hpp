@@ -38,6 +38,7 @@ struct CallEnvelope {
         unknown_client = 136,
         out_of_order = 137,
         refused = 138,
+        timing = 139,  ///< A RequestTiming follows. It precedes the outcome of its command.
     };
 
     /// The command's number. In `registered`, the service's client timeout in milliseconds.

@@ -95,7 +95,8 @@ struct CallResult {
     ConstBytes reply{};        ///< empty unless the status is `ok`, or the refusal `by_service`
     std::string_view error{};  ///< empty if the status is `ok`
     CallRefusal refusal = CallRefusal::none;
-    ClusterStamp stamp{};  ///< the latest that the client has received
+    ClusterStamp stamp{};    ///< the latest that the client has received
+    RequestTiming timing{};  ///< only with kTimedCallsAlias
 };
 
 /// A blocking call has ended with a status other than `ok`.

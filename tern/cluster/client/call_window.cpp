@@ -265,6 +265,8 @@ void CallWindow::on_response(const CallEnvelope& response, ConstBytes payload) {
             sent_end_,
             "the service has evicted this client, which it had not heard from for too long");
     } else if (response.sequence == first_id_ && first_id_ < sent_end_) {
+        if (response.kind == Kind::timing && payload.size() >= sizeof timing_)
+            timing_ = load<RequestTiming>(payload.data());
         on_elapsed(response.unanswered);
         on_outcome(response.kind, payload);
     }
@@ -389,7 +391,8 @@ void CallWindow::finish_first(CallStatus status, ConstBytes reply, std::string_v
                         .reply = reply,
                         .error = error,
                         .refusal = refusal,
-                        .stamp = stamp_});
+                        .stamp = stamp_,
+                        .timing = std::exchange(timing_, {})});
 }
 
 }  // namespace tern::cluster

@@ -49,6 +49,18 @@ enum class QueryStatus : std::uint8_t {
     refused,        ///< The service has thrown a Refusal, whose reply the result has.
 };
 
+/// The log names a request that takes this long.
+inline constexpr std::int64_t kSlowRequestNs = 500'000'000;
+/// A client gets the timing of its named calls if its egress channel has this alias.
+inline constexpr std::string_view kTimedCallsAlias = "timed-calls";
+
+/// Where a request was in the log, and how it has spent its time on the member that ran it.
+struct RequestTiming {
+    std::int64_t log_position = 0;  ///< It is 0 if the member has reported nothing.
+    std::int64_t queue_ns = 0;
+    std::int64_t run_ns = 0;
+};
+
 /// The views are valid only during the callback.
 struct QueryResult {
     QueryId id = 0;
@@ -62,6 +74,7 @@ struct QueryResult {
     std::optional<ClusterStamp> stamp{};
     /// It is `unavailable` because it ran for most of its timeout, as a repeat would.
     bool is_too_slow = false;
+    RequestTiming timing{};
 };
 
 struct QueryReply {

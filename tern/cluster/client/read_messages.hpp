@@ -99,6 +99,7 @@ struct ReadResponse {
     ConstBytes body{};  ///< the reply, or the text of the error
     ClusterStamp stamp = kNoStamp;
     QueryId running_id = 0;
+    RequestTiming timing{};
 
     [[nodiscard]] static bool has_reply(QueryStatus status) noexcept {
         return status == QueryStatus::ok || status == QueryStatus::refused;
@@ -110,7 +111,9 @@ struct ReadResponse {
                 static_cast<std::uint8_t>(result.status),
                 static_cast<std::uint8_t>(result.cursor.has_value()),
                 has_reply(result.status) ? result.reply : as_bytes(result.error),
-                result.stamp.value_or(kNoStamp)};
+                result.stamp.value_or(kNoStamp),
+                0,
+                result.timing};
     }
     [[nodiscard]] QueryResult result() const {
         const auto known = static_cast<QueryStatus>(status) > QueryStatus::refused
@@ -122,7 +125,9 @@ struct ReadResponse {
                 has_reply(known) ? body : ConstBytes{},
                 known == QueryStatus::ok ? std::string_view{} : error,
                 has_cursor != 0 ? std::optional(cursor) : std::nullopt,
-                stamp.elapsed_ms >= 0 ? std::optional(stamp) : std::nullopt};
+                stamp.elapsed_ms >= 0 ? std::optional(stamp) : std::nullopt,
+                false,
+                timing};
     }
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -135,6 +140,9 @@ struct ReadResponse {
         visit("cluster", m.stamp.cluster, 1);
         visit("elapsedMs", m.stamp.elapsed_ms, 1);
         visit("runningId", m.running_id, 1);
+        visit("logPosition", m.timing.log_position, 1);
+        visit("queueNs", m.timing.queue_ns, 1);
+        visit("runNs", m.timing.run_ns, 1);
         visit.data("body", m.body);
     }
 };

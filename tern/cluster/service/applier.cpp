@@ -283,7 +283,8 @@ void Applier::on_timer(const message::TimerEvent& timer, std::int64_t position) 
     cluster_time_ = timer.timestamp;
     const auto fire = [&] { service_->on_timer_event(timer.correlation_id, cluster_time_); };
     call({"on_timer_event", "timer", timer.correlation_id}, [&] {
-        interfaces_.run_timer ? interfaces_.run_timer(fire) : interfaces_.apply_entry(fire);
+        interfaces_.run_timer ? interfaces_.run_timer(timer.correlation_id, fire)
+                              : interfaces_.apply_entry(fire);
     });
 }
 

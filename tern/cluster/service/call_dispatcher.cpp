@@ -45,6 +45,7 @@ bool CallDispatcher::are_events_full() {
         client_ = request.client;
         sequence_ = request.sequence;
         has_reply_ = false;
+        timing_.reset();
         response_.resize(CallEnvelope::kLength);
         if (request.kind == CallEnvelope::Kind::extended) return begin_extended(request, payload);
         if (are_events_full()) return settle(request, CallRefusal::events_full);
@@ -95,6 +96,7 @@ bool CallDispatcher::are_events_full() {
             tables_.age_clock_ns(now_ns()), tables_.forgotten_until_ns());
         if (refusal != CallRefusal::none) return settle(request, refusal);
         if (earlier != nullptr) {
+            begin_timing();
             answer(*caller_, as_bytes(earlier->reply));
             using enum CallEnvelope::Kind;
             const auto success = earlier->is_reply_lost ? reply_lost : applied;
@@ -171,7 +173,23 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
             : tables_.keys().store(outcome.kind == CallEnvelope::Kind::failed, reply);
     }
     tables_.replies().store(response_);
+    if (timing_) send_timing(caller, outcome);
     send(caller, response_);
+}
+
+void CallDispatcher::begin_timing() {
+    if (caller_ != nullptr && cluster_.role() == Role::leader &&
+        caller_->response_channel().contains(kTimedCallsAlias))
+        set_timing(0, 0);
+}
+
+/// It differs between members, so it is neither stored nor compared.
+[[gnu::noinline]] void CallDispatcher::send_timing(ClientSession& receiver,
+                                                   const CallEnvelope& outcome) {
+    std::array<std::byte, CallEnvelope::kLength + sizeof(RequestTiming)> message{};
+    outcome.response(CallEnvelope::Kind::timing).write(message);
+    tern::store(message.data() + CallEnvelope::kLength, std::exchange(timing_, {}).value());
+    cluster::answer(cluster_, receiver, message);
 }
 
 void CallDispatcher::send(ClientSession& receiver, ConstBytes response) {

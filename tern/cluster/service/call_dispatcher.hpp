@@ -84,6 +84,13 @@ class CallDispatcher {
     /// Sends a response, or a shorter one that says that the reply is too long for the client.
     void send(ClientSession& receiver, ConstBytes response);
 
+    /// The current call's client is told where its time has gone, if it has asked for that.
+    void begin_timing();
+    [[nodiscard]] bool wants_timing() const noexcept { return timing_.has_value(); }
+    void set_timing(std::int64_t queue_ns, std::int64_t run_ns) noexcept {
+        timing_ = {cluster_.log_position(), queue_ns, run_ns};
+    }
+
     /// The reply to the current call may differ between members, and is not compared.
     void exempt_reply() noexcept { is_reply_exempt_ = caller_ != nullptr; }
 
@@ -104,6 +111,7 @@ class CallDispatcher {
     /// Ends the call without the service. `none` reports a success.
     std::nullopt_t settle(const CallEnvelope& request, CallRefusal refusal);
     void refuse(const CallEnvelope& request, std::string_view reply);
+    void send_timing(ClientSession& receiver, const CallEnvelope& outcome);
     void end_call(CallEnvelope outcome);
     void send(ClientSession& receiver, const CallEnvelope& response);
 
@@ -117,6 +125,7 @@ class CallDispatcher {
     bool has_result_ = false;  // The call acknowledges events.
     bool has_key_ = false;
     bool is_import_ = false;
+    std::optional<RequestTiming> timing_;
     std::optional<std::string> own_principal_;  // the caller's, while it acts for another
     std::vector<std::byte> response_;           // room for the envelope, and the reply so far
     ExtendedCall call_;                         // scratch

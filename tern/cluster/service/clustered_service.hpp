@@ -68,6 +68,7 @@ class ClientSession {
 
   private:
     friend class CallDispatcher;
+    friend class OfflineHost;
 
     /// Makes encoded_principal() name the caller behind a gateway for the duration of one call.
     virtual void swap_principal(std::string& /*principal*/) noexcept {}
@@ -126,6 +127,7 @@ class Cluster {
     virtual void check_may_send() const {}
 
   private:
+    friend class HandlerHost;
     friend class RefusableEffects;
     friend class ServiceStore;
     friend class StateMachine;
@@ -135,6 +137,9 @@ class Cluster {
     /// Whether a StateMachine gets calls without asking for them.
     [[nodiscard]] virtual bool offers_calls() const { return false; }
     [[nodiscard]] virtual StorePlace store_place() const { return {}; }
+    /// This member's own clock and log, on which no state may depend. A test's host has neither.
+    [[nodiscard]] virtual const platform::Clock* local_clock() const { return nullptr; }
+    virtual void log_warning(const std::string& /*line*/) {}
     /// Until the next call with null, what the service sends or requests is only added to
     /// `effects`.
     virtual void hold_effects(HeldEffects* /*effects*/) noexcept {}
@@ -160,7 +165,7 @@ struct ServiceInterfaces {
     /// Runs the callback of a log entry other than a message, as one transaction of the store.
     std::function<void(FunctionRef<void()> callback)> transact{};
     /// The same for a timer, which is undone if it fails.
-    std::function<void(FunctionRef<void()> callback)> run_timer{};
+    std::function<void(std::int64_t id, FunctionRef<void()> callback)> run_timer{};
     std::shared_ptr<CallDispatcher> calls{};  ///< for Tern's own use, like the next
     std::shared_ptr<ServiceStore> store{};
     bool is_state_in_store = false;  ///< The service has a store, and saves nothing else.

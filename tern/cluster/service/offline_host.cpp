@@ -396,6 +396,11 @@ void OfflineHost::close_session(LogPoint point, std::int64_t session_id, CloseRe
     });
 }
 
+void OfflineHost::swap_principal(std::int64_t session_id, std::string& principal) {
+    if (ClientSession* const session = cluster().session(session_id))
+        session->swap_principal(principal);
+}
+
 void OfflineHost::deliver_message(LogPoint point, std::int64_t session_id, ConstBytes bytes,
                                   const client::Header* header) {
     // An empty frame ends where it begins.

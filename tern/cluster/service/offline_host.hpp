@@ -119,6 +119,8 @@ class OfflineHost {
     /// which only position() is meaningful, provided that the position is a multiple of 32.
     void deliver_message(LogPoint point, std::int64_t session_id, ConstBytes message,
                          const client::Header* header = nullptr);
+    /// Exchanges the text with the session's principal. It does nothing for an unknown session.
+    void swap_principal(std::int64_t session_id, std::string& principal);
     void fire_timer(LogPoint point, std::int64_t timer_id);
     /// The major number of `term.app_version` is the service version. Like a start from a snapshot,
     /// this throws AgentTermination if the service does not implement it.

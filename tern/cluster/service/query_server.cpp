@@ -117,6 +117,7 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
         reader.is_trusted || (!query.principal && query.kind != QueryKind::store);
     query.principal = query.principal.value_or(reader.principal);
     query.max_bytes = std::min(query.max_bytes, max_length);
+    const std::int64_t begin_ns = clock_.nano_time();
     QueryResult result = is_allowed
                              ? run(reader, request->query_id, query)
                              : QueryResult{.status = QueryStatus::forbidden,
@@ -133,6 +134,7 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
         result = {.status = QueryStatus::too_long, .error = reply_};
     }
     result.id = request->query_id;
+    result.timing = {applied_position_, begin_ns - arrival_ns, now_ns_ - begin_ns};
     if (service_.tables != nullptr) result.stamp = service_.tables->stamp();
     const ConstBytes response =
         encode_into(response_, ReadResponse::of(reader.correlation_id, result));

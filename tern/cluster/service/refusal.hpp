@@ -26,4 +26,12 @@ class Refusal : public Error {
     std::string reply_;
 };
 
+/// The refusal of a handler, with an HTTP status from 400 to 499 and a code such as "no_account"
+/// (docs/handlers.md). `detail` is a JSON object.
+class Problem : public Refusal {
+  public:
+    Problem(int http_status, std::string_view code, std::string_view message = {},
+            std::string_view detail = {});
+};
+
 }  // namespace tern::cluster

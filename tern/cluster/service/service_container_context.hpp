@@ -87,6 +87,8 @@ struct ServiceContainerContext {
     /// Set it if a curable AgentTermination restarts the member with a new service. Failed commands
     /// are undone that way, and this is called before each such restart.
     std::function<void()> on_undo{};
+    /// Receives what is no error, such as a slow request. It may contain any text of a caller's.
+    std::function<void(const std::string& line)> on_warning{};
     /// As in ConsensusModuleContext, with which it must agree.
     bool offers_calls = false;
     /// The memory for the pages of the service's store, if it has one.

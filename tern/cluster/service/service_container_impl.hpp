@@ -71,6 +71,10 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
         return interfaces_.store ? &interfaces_ : nullptr;
     }
     [[nodiscard]] StorePlace store_place() const override;
+    [[nodiscard]] const platform::Clock* local_clock() const override { return &platform_.clock; }
+    void log_warning(const std::string& line) override {
+        if (context_.on_warning) context_.on_warning(line);
+    }
     void hold_effects(HeldEffects* effects) noexcept override { held_effects_ = effects; }
 
     // SessionHost.

@@ -24,6 +24,24 @@ void ServiceCounters::update(client::Aeron& aeron, const ServiceInterfaces& serv
     if (service.metrics != nullptr) {
         for (const auto& [name, value] : service.metrics->values())
             set(kServiceMetricTypeId, "Service metric: name=" + name, value);
+        // Counters are scarce, so only those that have counted something exist.
+        for (const auto& [name, counts] : service.metrics->handlers()) {
+            for (std::size_t i = 0; i < counts.outcomes.size(); ++i) {
+                if (counts.outcomes.at(i) == 0) continue;
+                set(kHandlerRequestsTypeId,
+                    fmt::format("Requests: handler={} outcome={}", name,
+                                HandlerCounts::kOutcomeNames.at(i)),
+                    counts.outcomes.at(i));
+            }
+            for (std::size_t i = 0; i < counts.latency.buckets.size(); ++i) {
+                if (counts.latency.buckets.at(i) == 0) continue;
+                set(kHandlerLatencyBucketTypeId,
+                    fmt::format("Requests by run time: handler={} bucket={}", name, i),
+                    counts.latency.buckets.at(i));
+            }
+            set(kHandlerLatencySumTypeId, "Sum of run times in us: handler=" + name,
+                counts.latency.sum_us);
+        }
     }
     if (latency.buckets != CommandLatency{}.buckets) {
         for (std::size_t i = 0; i < latency.buckets.size(); ++i)

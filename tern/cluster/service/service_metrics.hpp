@@ -13,6 +13,9 @@
 
 namespace tern::cluster {
 
+inline constexpr std::int32_t kHandlerRequestsTypeId = 267;
+inline constexpr std::int32_t kHandlerLatencySumTypeId = 268;
+inline constexpr std::int32_t kHandlerLatencyBucketTypeId = 269;
 inline constexpr std::int32_t kLatencySumTypeId = 271;
 inline constexpr std::int32_t kLatencyBucketTypeId = 272;
 inline constexpr std::int32_t kServiceMetricTypeId = 273;
@@ -31,6 +34,21 @@ struct CommandLatency {
             std::ranges::find_if(kBoundsMs, [&](auto ms) { return latency_us <= ms * 1000; });
         buckets.at(static_cast<std::size_t>(bound - kBoundsMs.begin())) += commands;
         sum_us += static_cast<std::uint64_t>(std::max<std::int64_t>(latency_us, 0)) * commands;
+    }
+};
+
+/// The requests that one handler has run on this member, and how long they ran.
+struct HandlerCounts {
+    enum class Outcome : std::uint8_t { ok, refused, failed };
+    static constexpr auto kOutcomeNames =
+        std::to_array<std::string_view>({"ok", "refused", "failed"});
+
+    std::array<std::uint64_t, kOutcomeNames.size()> outcomes{};
+    CommandLatency latency;
+
+    void add(Outcome outcome, std::int64_t run_us) {
+        ++outcomes.at(static_cast<std::size_t>(outcome));
+        latency.add(run_us, 1);
     }
 };
 
@@ -60,7 +78,14 @@ class ServiceMetrics {
 
     [[nodiscard]] const auto& values() const { return values_; }
 
+    [[nodiscard]] HandlerCounts& of_handler(std::string_view name) {
+        const auto found = handlers_.find(name);
+        return found != handlers_.end() ? found->second : handlers_[std::string(name)];
+    }
+    [[nodiscard]] const auto& handlers() const { return handlers_; }
+
   private:
+    std::map<std::string, HandlerCounts, std::less<>> handlers_;
     std::map<std::string, std::int64_t, std::less<>> values_;
 };
 

@@ -6,11 +6,24 @@
 #include <utility>
 
 #include "tern/cluster/service/call_dispatcher.hpp"
+#include "tern/cluster/service/handler_host.hpp"
 #include "tern/cluster/service/refusable_effects.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/service/service_store.hpp"
 
 namespace tern::cluster {
+namespace {
+
+HandlerHost& started(const std::shared_ptr<HandlerHost>& handlers) {
+    if (!handlers) throw Error("the service has not started yet");
+    return *handlers;
+}
+
+Problem unnamed_request() {
+    return {400, "invalid", "the service takes only requests that name a handler"};
+}
+
+}  // namespace
 
 void StateMachine::enable_exactly_once(const ExactlyOnceLimits& limits) {
     if (cluster_ != nullptr) throw Error("call enable_exactly_once() in the service's constructor");
@@ -37,8 +50,25 @@ void StateMachine::enable_store(std::vector<std::string> schema, SqlLimits limit
     sql_limits_ = limits;
 }
 
+void StateMachine::add_handler(Handler&& handler) {
+    if (cluster_ != nullptr) throw Error("call add_handler() in the service's constructor");
+    if (!exactly_once_) enable_exactly_once();
+    has_queries_ = true;
+    if (!handlers_) handlers_ = std::make_shared<HandlerHost>();
+    handlers_->add(std::move(handler));
+}
+
+std::string_view StateMachine::caller() const { return started(handlers_).caller(); }
+
+std::int64_t StateMachine::schedule_command(std::chrono::nanoseconds delay,
+                                            std::string_view request) {
+    return started(handlers_).schedule(delay, request);
+}
+
+bool StateMachine::cancel_command(std::int64_t id) { return started(handlers_).cancel(id); }
+
 Store& StateMachine::store() const {
-    if (store_) return store_->store();
+    if (store_) return handlers_->timed(store_->store());
     throw Error(schema_.empty() ? "the service has no store, because it declares no schema"
                                 : "the store cannot be used before the service has started");
 }
@@ -63,10 +93,52 @@ void StateMachine::apply_undoably(FunctionRef<void()> command) {
     cluster_->run_undoably(command, throws_before_changes());
 }
 
-void StateMachine::apply_timer(FunctionRef<void()> callback) {
+void StateMachine::apply_command(FunctionRef<void()> command, bool is_undoable) {
+    const auto apply = [&] { apply_refusably(command); };
+    const auto transact = [&] { store_ ? apply_atomically(apply) : apply(); };
+    is_undoable ? apply_undoably(transact) : transact();
+}
+
+void StateMachine::apply_timer(std::int64_t id, FunctionRef<void()> callback) {
+    if (const auto command = handlers_->command_of(id)) return apply_delayed(*command);
     if (!undoes_commands()) return store_ ? apply_atomically(callback) : callback();
-    const auto apply = [&] { apply_refusably(callback); };
-    apply_undoably([&] { store_ ? apply_atomically(apply) : apply(); });
+    apply_command(callback, true);
+}
+
+/// The command is forgotten in a second transaction, because a refusal or a failure undoes the
+/// first.
+void StateMachine::apply_delayed(std::int64_t id) {
+    const auto forget = [&] {
+        const auto erase = [&] { handlers_->delayed().erase(id); };
+        store_ && !saves_state() ? apply_atomically(erase) : erase();
+        handlers_->delayed().settle(true);
+    };
+    try {
+        apply_command([&] { handlers_->run_delayed(id); }, undoes_commands());
+    } catch (const Refusal&) {  // NOLINT(bugprone-empty-catch): Nobody waits for the reply.
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (...) {
+        if (!is_resource_failure(std::current_exception())) forget();
+        throw;
+    }
+    forget();
+}
+
+void StateMachine::route_message(ClientSession* sender, ConstBytes message) {
+    const auto request = NamedRequest::read(message);
+    request ? answer(sender, started(handlers_).run_command(sender, *request))
+            : on_message(sender, message);
+}
+
+void StateMachine::route_query(std::string_view caller, ConstBytes request,
+                               std::string& reply) const {
+    const auto named = NamedRequest::read(request);
+    named ? started(handlers_).run_query(caller, *named, reply) : on_query(caller, request, reply);
+}
+
+void StateMachine::on_message(ClientSession* /*sender*/, ConstBytes /*message*/) {
+    throw unnamed_request();
 }
 
 void StoredStateMachine::load(ConstBytes /*record*/) {
@@ -77,6 +149,7 @@ void StoredStateMachine::load(ConstBytes /*record*/) {
 
 void StateMachine::on_query(std::string_view /*caller*/, ConstBytes /*request*/,
                             std::string& /*reply*/) const {
+    if (handlers_ && handlers_->has_handlers()) throw unnamed_request();
     throw Error("the service has called enable_queries(), but does not override on_query() const");
 }
 
@@ -85,7 +158,7 @@ ServiceInterfaces StateMachine::service_interfaces() {
     interfaces.has_events = !event_options_.empty();
     if (calls_) interfaces.tables = &calls_->tables();
     if (calls_) interfaces.run_timer = std::bind_front(&StateMachine::apply_timer, this);
-    if (has_queries_) interfaces.query = std::bind_front(&StateMachine::on_query, this);
+    if (has_queries_) interfaces.query = std::bind_front(&StateMachine::route_query, this);
     if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };
     if (!store_) return interfaces;
     interfaces.transact = std::bind_front(&StateMachine::apply_atomically, this);
@@ -95,7 +168,7 @@ ServiceInterfaces StateMachine::service_interfaces() {
     interfaces.reads_only_store = reads_only_store();
     if (has_queries_) {
         interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {
-            store_->query([&] { on_query(caller, request, reply); });
+            store_->query([&] { route_query(caller, request, reply); });
         };
     }
     return interfaces;
@@ -123,13 +196,22 @@ bool StateMachine::events_full() const {
     return held.empty() ? calls_->are_events_full() : calls_->events()->is_full_after(held);
 }
 
+void StateMachine::start_handlers() {
+    const bool is_state_in_store = !schema_.empty() && !saves_state();
+    handlers_->start(*cluster_, calls_.get(), metrics_,
+                     is_state_in_store
+                         ? DelayedCommands::in_store([this]() -> Store& { return store_->store(); })
+                         : DelayedCommands::in_memory());
+}
+
 void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
     cluster_ = &cluster;
     refusable_ = std::make_shared<RefusableEffects>(cluster);
+    if (!handlers_ || !handlers_->has_handlers()) handlers_ = std::make_shared<HandlerHost>();
     if (const ServiceInterfaces* const predecessor = cluster.predecessor()) {
         calls_ = predecessor->calls;
         store_ = predecessor->store;
-        return;
+        return start_handlers();
     }
     if (exactly_once_ || cluster.offers_calls()) {
         calls_ = std::make_shared<CallDispatcher>(
@@ -148,6 +230,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
         }
         store_ = std::make_shared<ServiceStore>(cluster, schema_, sql_limits_, *calls_);
     }
+    start_handlers();
     if (snapshot == nullptr) return;
     const std::int32_t version = cluster.service_version();
     bool is_first = true;
@@ -160,6 +243,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
         }
         if (calls_ && calls_->tables().load(version, record)) return;
         if (!has_own_records && store_ && store_->load(record)) return;
+        if (!has_own_records && handlers_->delayed().load(record)) return;
         if (!std::exchange(has_own_records, true) && StoreHeader::begins(record))
             throw Error("the snapshot has a store, so the service must declare its schema");
         load(record);
@@ -173,19 +257,17 @@ void StateMachine::on_session_message(ClientSession* session, std::int64_t /*tim
     if (calls_ && !calls_->tables().is_dormant()) {
         const bool undoes = undoes_commands();
         const auto apply = [&](ConstBytes command) {
-            const auto handle = [&] { apply_refusably([&] { on_message(session, command); }); };
-            const auto transact = [&] { store_ ? apply_atomically(handle) : handle(); };
             if (store_ && calls_->is_import()) return store_->import_part(command);
             // A client's plain message keeps Aeron's behaviour.
             const bool is_plain = session != nullptr && !calls_->is_in_call();
-            undoes && !is_plain ? apply_undoably(transact) : transact();
+            apply_command([&] { route_message(session, command); }, undoes && !is_plain);
         };
         calls_->dispatch(session, message, apply,
                          !undoes && stops_on_exception() && !(store_ && store_->is_replicating()));
         return;
     }
     try {
-        apply_refusably([&] { on_message(session, message); });
+        apply_refusably([&] { route_message(session, message); });
     } catch (const Refusal& refusal) {
         answer(session, refusal.reply());
     }
@@ -197,6 +279,7 @@ void StateMachine::on_take_snapshot(client::ExclusivePublication& snapshot) {
         calls_->tables().save(cluster_->service_version(),
                               [&](ConstBytes record) { writer.write(record); });
     if (store_) store_->save([&](ConstBytes record) { writer.write(record); });
+    handlers_->delayed().save([&](ConstBytes record) { writer.write(record); });
     const ScopedValue saving(is_saving_, true);
     save(writer);
     writer.finish();

@@ -19,6 +19,7 @@
 // (sessions, timers, roles) can be overridden, too. Scheduling or cancelling a timer, offering a
 // message and closing a session need no retry. Thread safety: as there.
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -34,13 +35,16 @@
 namespace tern::cluster {
 
 class CallDispatcher;
+class HandlerHost;
 class RefusableEffects;
 class ServiceStore;
+struct Handler;
 
 class StateMachine : public ClusteredService {
   public:
     /// `sender` is null for messages that a service offered to the cluster. It may throw Refusal.
-    virtual void on_message(ClientSession* sender, ConstBytes message) = 0;
+    /// It gets no named requests, and by default refuses everything else.
+    virtual void on_message(ClientSession* sender, ConstBytes message);
     /// Writes the whole state, as records of the service's own making.
     virtual void save(SnapshotWriter& snapshot) = 0;
     /// Takes back one record of save(), in order, before the first message.
@@ -84,6 +88,17 @@ class StateMachine : public ClusteredService {
     /// enable_exactly_once().
     void enable_store(std::vector<std::string> schema, SqlLimits limits = SqlLimits::ordinary);
 
+    /// Call it in the constructor for each named command or query (handlers.hpp). It implies
+    /// enable_exactly_once() and enable_queries().
+    void add_handler(Handler&& handler);
+    /// The principal for whom the running handler works. It is empty in a cluster without security.
+    [[nodiscard]] std::string_view caller() const;
+    /// Runs a named_request() once, after this delay and for the same caller. Returns its id. Only
+    /// the handler of a command may call this and the next.
+    std::int64_t schedule_command(std::chrono::nanoseconds delay, std::string_view request);
+    /// Returns false if that command has already run, or was cancelled before.
+    bool cancel_command(std::int64_t id);
+
     /// The service's SQL database.
     [[nodiscard]] Store& store() const;
 
@@ -120,7 +135,12 @@ class StateMachine : public ClusteredService {
     void apply_refusably(FunctionRef<void()> callback);
     [[nodiscard]] bool undoes_commands() const;
     void apply_undoably(FunctionRef<void()> command);
-    void apply_timer(FunctionRef<void()> callback);
+    void apply_command(FunctionRef<void()> command, bool is_undoable);
+    void apply_timer(std::int64_t id, FunctionRef<void()> callback);
+    void apply_delayed(std::int64_t id);
+    void route_message(ClientSession* sender, ConstBytes message);
+    void route_query(std::string_view caller, ConstBytes request, std::string& reply) const;
+    void start_handlers();
 
     Cluster* cluster_ = nullptr;
     std::shared_ptr<RefusableEffects> refusable_;  // from on_start() on
@@ -131,6 +151,7 @@ class StateMachine : public ClusteredService {
     bool is_saving_ = false;
     bool is_undoable_ = false;
     std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_
+    std::shared_ptr<HandlerHost> handlers_;  // from on_start() on, or the first add_handler()
     std::vector<std::string> schema_;
     SqlLimits sql_limits_ = SqlLimits::ordinary;
     std::shared_ptr<ServiceStore> store_;  // from on_start() on, with schema_

@@ -92,7 +92,8 @@ void Access::add_cors_headers(const Request& request, Headers& headers) const {
     headers.insert(headers.end(), {{"Access-Control-Allow-Origin", *request.origin},
                                    {"Access-Control-Allow-Credentials", "true"},
                                    {"Access-Control-Expose-Headers",
-                                    "Tern-Status, Tern-Cursor, Tern-Stamp, Retry-After"},
+                                    "Tern-Status, Tern-Cursor, Tern-Stamp, Tern-Position, "
+                                    "Server-Timing, Retry-After"},
                                    {"Vary", "Origin"}});
 }
 

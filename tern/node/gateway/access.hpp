@@ -17,11 +17,13 @@ struct Caller {
     /// the gateway's own name.
     std::optional<std::string> principal{};
     PeerRole role = PeerRole::client;
+    bool is_front_end = false;  ///< It may name its own user in Tern-Caller.
 };
 
 struct Access {
     std::vector<std::string> host_names{};
     std::vector<std::string> origins{};
+    std::vector<std::string> front_ends{};
     std::optional<cluster::Callers> users{};
     /// What a caller without credentials counts as, if it is admitted.
     std::optional<Caller> anonymous{};

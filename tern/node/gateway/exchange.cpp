@@ -115,6 +115,8 @@ std::optional<Response> Exchange::check_header() {
     auto caller = identify();
     if (!caller) return std::move(caller.error());
     caller_ = std::move(*caller);
+    caller_.is_front_end = cluster::may_operate(caller_.role) ||
+                           std::ranges::count(site_.access.front_ends, caller_.principal) > 0;
     return std::nullopt;
 }
 
@@ -189,7 +191,7 @@ void Exchange::respond(Response response) {
                              response.status != 421;
     // curl and proxies repeat a request after a 5xx status, and that would be a second command.
     if (response.status >= 500 && response.outcome != "not_applied" &&
-        request_.path == "/v1/call" && !request_.key)
+        (request_.path == "/v1/call" || request_.path.starts_with(kCommandsPath)) && !request_.key)
         response.status = 424;
     send_head(response, keeps_alive);
     if (request_.method != "HEAD") send(response.body);

@@ -1,6 +1,5 @@
 #include "tern/node/gateway/gateway.hpp"
 
-#include "tern/node/gateway/openapi.hpp"
 #include "tern/node/gateway/results.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -21,7 +20,6 @@ Response probe_response(bool is_good) {
 
 void Gateway::submit(Operation operation, Respond respond) {
     const Route route = operation.route;
-    if (route == Route::description) return respond({.body = std::string(text::openapi_json)});
     if (route == Route::live) return respond(probe_response(true));
     if (route == Route::status || route == Route::ready) {
         status_readers_.push_back(
@@ -30,6 +28,8 @@ void Gateway::submit(Operation operation, Respond respond) {
     }
     auto job = std::make_shared<Job>(std::move(operation), std::move(respond), budget_);
     if (!job->admit()) return;
+    if (route == Route::call && job->operation().is_named)
+        return (job->operation().is_batch() ? named_batches_ : named_calls_).add(std::move(job));
     if (route == Route::call) return calls_.add(std::move(job));
     (route == Route::events ? events_ : queries_).add(std::move(job));
 }
@@ -37,13 +37,13 @@ void Gateway::submit(Operation operation, Respond respond) {
 int Gateway::poll() {
     int work = poll_status();
     work += calls_.poll();
-    for (Lane* const lane : {&queries_, &events_}) work += lane->poll();
+    for (Lane* const lane : shared_lanes()) work += lane->poll();
     return work;
 }
 
 void Gateway::abandon() {
     calls_.abandon();
-    for (Lane* const lane : {&queries_, &events_}) lane->abandon();
+    for (Lane* const lane : shared_lanes()) lane->abandon();
     for (const auto& reader : std::exchange(status_readers_, {})) reader.respond(busy_response());
 }
 

@@ -2,6 +2,7 @@
 // simulator can run it. Thread safety: none.
 #pragma once
 
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -18,7 +19,10 @@ class Gateway {
     void submit(Operation operation, Respond respond);
     int poll();
     /// Whether calls or queries are in progress. Readers of events do not count.
-    [[nodiscard]] bool is_busy() const noexcept { return !calls_.is_idle() || !queries_.is_idle(); }
+    [[nodiscard]] bool is_busy() const noexcept {
+        return !calls_.is_idle() || !named_calls_.is_idle() || !named_batches_.is_idle() ||
+               !queries_.is_idle();
+    }
     /// Responds to everything that is in progress.
     void abandon();
 
@@ -29,6 +33,9 @@ class Gateway {
         Respond respond;
     };
 
+    [[nodiscard]] std::array<Lane*, 4> shared_lanes() noexcept {
+        return {&named_calls_, &named_batches_, &queries_, &events_};
+    }
     int poll_status();
     /// Returns false while it waits for members. Throws Error if one rejects the request.
     bool refresh_status(std::int64_t now_ns);
@@ -36,6 +43,10 @@ class Gateway {
     ClusterLink link_;
     BufferBudget& budget_;
     CallerLanes calls_{link_};
+    // A handler gets its caller with each call, so all callers share these two sessions. Batches
+    // have their own, because the timing of each call would keep their replies from being batched.
+    Lane named_calls_{link_, {}, /*is_timed=*/true};
+    Lane named_batches_{link_};
     Lane queries_{link_};
     Lane events_{link_};  // Its queries wait for events, and would fill the others' window.
 

@@ -35,7 +35,9 @@ std::size_t connection_limit(const GatewaySettings& settings) {
 }
 
 Access access_for(const GatewaySettings& settings, platform::Storage& storage) {
-    Access access{.host_names = settings.host_names, .origins = settings.origins};
+    Access access{.host_names = settings.host_names,
+                  .origins = settings.origins,
+                  .front_ends = settings.front_ends};
     if (!settings.users_file.empty()) {
         access.users.emplace(settings.users_file, storage);
     } else if (!settings.has_callers_to_check()) {
@@ -88,15 +90,18 @@ class GatewayThread final : private Agent {
         choose_default_channels(context, platform.network);
         context.listener.on_message = [](const cluster::EgressMessage&) {};
         context.validate();
-        gateway_.emplace(ClusterLink{std::move(context), driver_.aeron(), driver_.platform(),
-                                     [this](int) {
-                                         if (!linger())
-                                             throw TimeoutError("the session did not close");
-                                     },
-                                     settings.timeout_ns, settings.consensus_stream_id,
-                                     static_cast<std::size_t>(settings.max_sessions),
-                                     settings.is_in_member ? 0 : kMemberWatchNs},
-                         budget_);
+        ClusterLink link{std::move(context),
+                         driver_.aeron(),
+                         driver_.platform(),
+                         [this](int) {
+                             if (!linger()) throw TimeoutError("the session did not close");
+                         },
+                         settings.timeout_ns,
+                         settings.consensus_stream_id,
+                         static_cast<std::size_t>(settings.max_sessions),
+                         settings.is_in_member ? 0 : kMemberWatchNs};
+        link.on_slow_request = std::bind_front(&GatewayThread::log_slow_request, this);
+        gateway_.emplace(std::move(link), budget_);
         site_.submit = [this](Operation operation, Respond respond) {
             clock_.note_activity();
             gateway_->submit(std::move(operation), std::move(respond));
@@ -134,6 +139,14 @@ class GatewayThread final : private Agent {
             return is_local && !site_.own_tls &&
                    site_.policy()->peers.mode() != driver::SecurityMode::require;
         };
+    }
+
+    /// One pause of the cluster makes thousands of requests slow.
+    void log_slow_request(const std::string& line) {
+        constexpr int kLinesPerSecond = 10;
+        const std::int64_t second = clock_.nano_time() / kNanosPerSecond;
+        if (std::exchange(slow_second_, second) != second) slow_lines_ = 0;
+        if (++slow_lines_ <= kLinesPerSecond) warn("{}", one_line(line));
     }
 
     void reload_files() {
@@ -195,6 +208,8 @@ class GatewayThread final : private Agent {
     const platform::Clock& clock_;
     std::int64_t stop_ns_ = 0;
     std::int64_t next_reload_ns_ = INT64_MIN;
+    std::int64_t slow_second_ = 0;
+    int slow_lines_ = 0;
     ErrorLines errors_;
     PrivateDriver driver_;
     OwnCertificate certificate_;

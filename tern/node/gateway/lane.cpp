@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "tern/cluster/client/ingress_members.hpp"
+#include "tern/node/gateway/request_timing.hpp"
 #include "tern/node/gateway/results.hpp"
+#include "tern/wire/channel_uri.hpp"
 
 namespace tern::node::gateway {
 namespace {
@@ -70,10 +72,9 @@ void Lane::add(std::shared_ptr<Job> job) {
 void Lane::connect() {
     const auto finish_with = [this](auto to_response) {
         return [this, to_response](const auto& result) {
-            if (const auto sent = sent_.extract(result.id)) {
-                const auto& [job, index] = sent.mapped();
-                job->finish(index, to_response(job->operation(), result));
-            }
+            if (const auto sent = sent_.extract(result.id))
+                finish(sent.mapped(), to_response(sent.mapped().job->operation(), result),
+                       result.timing);
         };
     };
     auto context = link_.current_context();
@@ -82,12 +83,29 @@ void Lane::connect() {
         members->learn(event.ingress_endpoints);
     };
     context.session_principal = principal_;
+    if (is_timed_) {
+        context.egress_channel = wire::ChannelUri::parse(context.egress_channel)
+                                     .put("alias", cluster::kTimedCallsAlias)
+                                     .to_string();
+    }
     client_.emplace(std::move(context),
                     cluster::CallOptions{.on_result = finish_with(call_response),
                                          .timeout_ns = link_.timeout_ns,
                                          .on_query_result = finish_with(query_response),
                                          .cluster = link_.cluster},
                     link_.aeron, link_.platform, link_.idle);
+}
+
+void Lane::finish(const Sent& sent, Response response, const cluster::RequestTiming& timing) const {
+    const Operation& operation = sent.job->operation();
+    if (operation.is_named && !operation.is_batch()) {
+        const RequestTimes times{sent.sent_ns - sent.added_ns,
+                                 link_.platform.clock.nano_time() - sent.added_ns, timing};
+        add_timing_headers(response, times);
+        if (times.total_ns >= cluster::kSlowRequestNs && link_.on_slow_request)
+            link_.on_slow_request(describe_slow_request(operation, response.status, times));
+    }
+    sent.job->finish(sent.index, std::move(response));
 }
 
 int Lane::poll(bool may_send) {
@@ -97,21 +115,23 @@ int Lane::poll(bool may_send) {
         client_.reset();
     for (auto next = waiting_.begin(); next != waiting_.end();) {
         const auto& [job, deadline_ns] = *next;
-        if (link_.platform.clock.nano_time() > deadline_ns) refuse(*job);
+        const std::int64_t now_ns = link_.platform.clock.nano_time();
+        if (now_ns > deadline_ns) refuse(*job);
         if (job->has_unsent() && !may_send) break;
         if (job->has_unsent() && !client_) connect();
-        while (job->may_send() && send_item(job)) ++work;
+        while (job->may_send() && send_item(*next, now_ns)) ++work;
         if (job->may_send()) break;  // The client's window is full.
         next = job->has_unsent() ? std::next(next) : waiting_.erase(next);
     }
     return client_ ? work + client_->poll() : work;
 }
 
-bool Lane::send_item(const std::shared_ptr<Job>& job) {
+bool Lane::send_item(const Waiting& waiting, std::int64_t now_ns) {
+    const auto& [job, deadline_ns] = waiting;
     try {
         const auto id = offer_item(*client_, *job);
         if (!id) return false;
-        sent_.emplace(*id, Sent{job, job->advance()});
+        sent_.emplace(*id, Sent{job, job->advance(), deadline_ns - link_.timeout_ns, now_ns});
     } catch (const Error& too_long) {
         job->finish(job->advance(), error_response(413, "invalid", too_long.what()));
     }

@@ -32,6 +32,7 @@ struct ClusterLink {
     std::int64_t watch_interval_ns = 0;
     std::shared_ptr<KnownMembers> members = std::make_shared<KnownMembers>();
     std::shared_ptr<std::uint64_t> cluster = std::make_shared<std::uint64_t>();  ///< its identity
+    std::function<void(const std::string& line)> on_slow_request{};
 
     /// The context, with the members that have joined since it was made.
     [[nodiscard]] cluster::ClusterClientContext current_context() const;
@@ -40,8 +41,9 @@ struct ClusterLink {
 class Lane {
   public:
     /// The lane's session belongs to `principal`, if there is one.
-    explicit Lane(const ClusterLink& link, std::optional<std::string> principal = {})
-        : link_(link), principal_(std::move(principal)) {}
+    explicit Lane(const ClusterLink& link, std::optional<std::string> principal = {},
+                  bool is_timed = false)
+        : link_(link), principal_(std::move(principal)), is_timed_(is_timed) {}
 
     [[nodiscard]] const std::optional<std::string>& principal() const noexcept {
         return principal_;
@@ -65,15 +67,19 @@ class Lane {
     struct Sent {
         std::shared_ptr<Job> job;
         std::uint32_t index;
+        std::int64_t added_ns;
+        std::int64_t sent_ns;
     };
 
     void connect();
     /// Returns false if the window is full.
-    bool send_item(const std::shared_ptr<Job>& job);
+    bool send_item(const Waiting& waiting, std::int64_t now_ns);
+    void finish(const Sent& sent, Response response, const cluster::RequestTiming& timing) const;
     static void refuse(Job& job);
 
     const ClusterLink& link_;
     std::optional<std::string> principal_;
+    bool is_timed_;
     std::deque<Waiting> waiting_;
     std::uint64_t members_revision_ = 0;  // when the client was made
     std::unordered_map<std::uint64_t, Sent> sent_;

@@ -22,6 +22,9 @@ inline constexpr std::string_view kBatchType = "application/vnd.tern.batch";
 inline constexpr std::string_view kRecordsType = "application/vnd.tern.events";
 inline constexpr std::string_view kStreamType = "text/event-stream";
 inline constexpr std::string_view kEventsPath = "/v1/events";
+/// The name of a handler follows these two.
+inline constexpr std::string_view kCommandsPath = "/v1/commands/";
+inline constexpr std::string_view kQueriesPath = "/v1/queries/";
 /// The Tern-Status of a response whose body is the reply of the service's refusal.
 inline constexpr std::string_view kRefusedOutcome = "refused";
 /// It follows the cursor in the last id of a stream that has ended with an error.

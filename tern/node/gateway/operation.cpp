@@ -25,6 +25,8 @@ struct RouteRow {
 constexpr auto kRouteRows = std::to_array<RouteRow>({
     {"/v1/call", "POST", Route::call},
     {"/v1/query", "POST", Route::query},
+    {kCommandsPath, "POST", Route::call},
+    {kQueriesPath, "POST", Route::query},
     {kEventsPath, "GET, HEAD", Route::events},
     {"/v1/consumers", "GET, HEAD", Route::consumers},
     {kConsumerPath, "PUT, DELETE", Route::call},
@@ -196,11 +198,56 @@ Refusal read_consumer_change(const Request& request, std::string_view name, Oper
     return {};
 }
 
+Refusal read_handler(std::string_view name, Operation& operation) {
+    if (!cluster::is_handler_name(name))
+        return error_response(404, "invalid", cluster::kHandlerNameRule);
+    if (operation.is_batch()) return bad_request("send a batch to /v1/call or /v1/query");
+    operation.content_type = kJsonType;
+    operation.body = cluster::NamedRequest{name, operation.body}.encode();
+    return {};
+}
+
+bool has_only_named_items(const Operation& operation) {
+    if (operation.route != Route::call && operation.route != Route::query) return false;
+    std::string_view rest = operation.body;
+    do {
+        const auto item = operation.is_batch() ? take_batch_item(rest) : std::exchange(rest, {});
+        if (!item || !item->starts_with(cluster::NamedRequest::kMark)) return false;
+    } while (!rest.empty());
+    return true;
+}
+
+/// Members grant the rights to events by name, so a name from a front end is only for handlers.
+Refusal read_caller(const Request& request, Operation& operation) {
+    if (!request.caller) return {};
+    if (!operation.caller.is_front_end) {
+        return error_response(403, "forbidden",
+                              "only operators and the names in tern.http.front.ends may send "
+                              "Tern-Caller");
+    }
+    if (!operation.is_named || !operation.consumer.empty())
+        return bad_request("Tern-Caller works only for handlers, and cannot acknowledge events");
+    if (request.caller->empty() || request.caller->size() > cluster::kMaxKeyLength)
+        return bad_request("Tern-Caller must have 1 to 255 bytes");
+    operation.caller = {.principal = request.caller};
+    return {};
+}
+
+/// W3C Trace Context says to ignore a malformed one.
+std::string trace_parent_of(const Request& request) {
+    constexpr std::size_t kLength = 55;
+    const std::string text = request.trace_parent.value_or("").substr(0, kLength);
+    const bool is_valid =
+        text.size() == kLength && text.find_first_not_of("0123456789abcdef-") == std::string::npos;
+    return is_valid ? text : "";
+}
+
 Refusal read_route(const Request& request, Operation& operation) {
     const std::string_view path = request.path;
     const bool names_consumer = path.starts_with(kConsumerPath);
-    const auto* const row =
-        std::ranges::find(kRouteRows, names_consumer ? kConsumerPath : path, &RouteRow::path);
+    const auto* const row = std::ranges::find_if(kRouteRows, [&](const RouteRow& each) {
+        return each.path.ends_with('/') ? path.starts_with(each.path) : path == each.path;
+    });
     if (row == kRouteRows.end())
         return error_response(404, "invalid", "unknown path; /v1/openapi.json lists the routes");
     if (!allows_method(row->methods, request.method)) {
@@ -216,9 +263,14 @@ Refusal read_route(const Request& request, Operation& operation) {
     if (auto refusal = read_stamp(request, operation)) return refusal;
     if (names_consumer)
         return read_consumer_change(request, path.substr(kConsumerPath.size()), operation);
-    if (row->route == Route::call) return read_call(request, operation);
-    if (row->route == Route::query) return read_items(request, operation);
+    if (row->route == Route::call || row->route == Route::query) {
+        auto refusal = row->route == Route::call ? read_call(request, operation)
+                                                 : read_items(request, operation);
+        if (refusal || !row->path.ends_with('/')) return refusal;
+        return read_handler(path.substr(row->path.size()), operation);
+    }
     if (!operation.body.empty()) return bad_request("this request must not have a body");
+    if (row->route == Route::description) operation.body = cluster::NamedRequest{}.encode();
     return row->route == Route::events ? read_event_options(request, operation) : Refusal();
 }
 
@@ -231,6 +283,9 @@ bool is_probe(const Request& request) {
 std::expected<Operation, Response> read_operation(Request& request, Caller caller) {
     Operation operation{.caller = std::move(caller), .body = std::exchange(request.body, {})};
     if (auto refusal = read_route(request, operation)) return std::unexpected(std::move(*refusal));
+    operation.is_named = has_only_named_items(operation);
+    if (auto refusal = read_caller(request, operation)) return std::unexpected(std::move(*refusal));
+    if (operation.is_named) operation.trace_parent = trace_parent_of(request);
     return operation;
 }
 

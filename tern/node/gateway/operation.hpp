@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tern/cluster/client/call_options.hpp"
+#include "tern/cluster/client/named_request.hpp"
 #include "tern/node/gateway/access.hpp"
 #include "tern/node/gateway/message.hpp"
 
@@ -39,7 +40,11 @@ struct Operation {
     std::string consumer{};  ///< for which a command acknowledges the cursor
     std::uint32_t max_bytes = cluster::kDefaultEventBatchBytes;
     bool has_failed_before = false;  ///< The reader's last stream has ended with an error.
+    bool is_named = false;           ///< Each item is a request for a handler.
+    std::string trace_parent{};
 
+    /// Whether it has come through the route of one handler.
+    [[nodiscard]] bool is_typed() const noexcept { return is_named && content_type == kJsonType; }
     [[nodiscard]] bool is_batch() const noexcept { return content_type == kBatchType; }
 };
 

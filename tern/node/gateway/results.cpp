@@ -5,6 +5,7 @@
 #include "tern/base/append_format.hpp"
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/node/event_text.hpp"
+#include "tern/node/gateway/description.hpp"
 #include "tern/observe/cluster_view.hpp"
 
 namespace tern::node::gateway {
@@ -30,7 +31,7 @@ Response query_reply(const Operation& operation, const cluster::QueryResult& res
         return {.body = consumers_json(cluster::EventStatus::decode(result.reply))};
     Response response{.content_type = operation.content_type};
     if (result.cursor && !operation.is_batch()) response.cursor = result.cursor->to_string();
-    if (operation.content_type == kJsonType) {
+    if (operation.content_type == kJsonType && !operation.is_typed()) {
         response.body = events_json(result.reply, response.cursor);
     } else if (operation.content_type == kStreamType) {
         response.body = server_sent_events(result.reply);
@@ -61,10 +62,12 @@ Response other_cluster_response() {
                           describe_refusal(cluster::CallRefusal::other_cluster));
 }
 
-Response refused_response(ConstBytes reply) {
-    return {.status = 422,
+Response refused_response(const Operation& operation, ConstBytes reply) {
+    const auto status =
+        operation.is_typed() ? cluster::problem_status(as_text(reply)) : std::nullopt;
+    return {.status = status.value_or(422),
             .outcome = kRefusedOutcome,
-            .content_type = kBytesType,
+            .content_type = status ? kJsonType : kBytesType,
             .body = std::string(as_text(reply))};
 }
 
@@ -99,7 +102,7 @@ Response unstamped_response(const Operation& operation, const cluster::CallResul
         case already_acknowledged:
             return error_response(409, "already_acknowledged", text);
         case by_service:
-            return refused_response(result.reply);
+            return refused_response(operation, result.reply);
         case by_service_reply_lost:
             return error_response(422, "refused", text);
         case too_old:
@@ -122,11 +125,17 @@ Response unstamped_response(const Operation& operation, const cluster::CallResul
             return error_response(503, "unavailable", text, "outcome_unknown");
     }
     if (operation.action != cluster::CallOperation::command) return {.status = 204};
-    return {.content_type = kBytesType, .body = std::string(as_text(result.reply))};
+    return {.content_type = operation.is_typed() ? kJsonType : kBytesType,
+            .body = std::string(as_text(result.reply))};
 }
 
 Response unstamped_response(const Operation& operation, const cluster::QueryResult& result) {
     const std::string_view text = result.error;
+    // A service that answers the question in any other way has no handlers.
+    if (operation.route == Route::description &&
+        result.status != cluster::QueryStatus::unavailable &&
+        result.status != cluster::QueryStatus::too_long)
+        return {.body = openapi_description(as_text(result.reply))};
     switch (result.status) {
         using enum cluster::QueryStatus;
         case ok:
@@ -146,7 +155,7 @@ Response unstamped_response(const Operation& operation, const cluster::QueryResu
         case other_history:
             return error_response(409, "other_history", text);
         case refused:
-            return refused_response(result.reply);
+            return refused_response(operation, result.reply);
         case trimmed:
             return error_response(
                 410, "trimmed", text, "not_applied",

@@ -112,7 +112,10 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         next(result...);
     };
     // Each of these restarts gets one command further, even without an election.
-    if (context.container) context.container->on_undo = [&restarts] { restarts.count = 0; };
+    if (context.container) {
+        context.container->on_undo = [&restarts] { restarts.count = 0; };
+        context.container->on_warning = [](const std::string& line) { warn("{}", one_line(line)); };
+    }
     do {
         const auto node = memory::launch_once_free(
             platform, stop, [&] { return ClusteredNode::launch(context, platform); });

@@ -70,6 +70,7 @@ void read_http_settings(GatewaySettings& settings, const Properties& properties,
     settings.host_names.push_back(settings.address.substr(0, settings.address.rfind(':')));
     for (const auto& word : observe::listed_words(properties.get(kHttpOriginFlag.setting, "")))
         settings.origins.push_back(origin_of(word));
+    settings.front_ends = observe::listed_words(properties.get("tern.http.front.ends", ""));
     settings.certificate_paths = read_certificate_paths(properties);
     settings.users_file = properties.get(kUsersFlag.setting, "");
     settings.client.client_name = "tern-http";

@@ -25,6 +25,7 @@ struct GatewaySettings {
     std::string address;  ///< empty if there is no gateway
     std::vector<std::string> host_names;
     std::vector<std::string> origins;
+    std::vector<std::string> front_ends;
     bool is_insecure = false;
     std::int64_t max_connections = 16'384;
     std::int64_t max_sessions = 128;

@@ -217,6 +217,7 @@ std::string_view RequestParser::take_fields() {
         {"idempotency-key", &request_.key},
         {"tern-sequence", &request_.sequence},
         {"tern-stamp", &request_.stamp},
+        {"tern-caller", &request_.caller},
         {"last-event-id", &request_.last_event_id},
         {"access-control-request-headers", &request_.wanted_headers},
         {"transfer-encoding", &encoding_},
@@ -228,10 +229,12 @@ std::string_view RequestParser::take_fields() {
             expects_continue_ = http::token_list(field.value()).exists("100-continue");
         if (field.name() == http::field::accept)
             (request_.accept ? request_.accept->append(",") : request_.accept.emplace()) += value;
+        if (boost::beast::iequals(field.name_string(), "traceparent"))
+            request_.trace_parent = value;
         for (const auto& [name, header] : wanted) {
             if (!boost::beast::iequals(field.name_string(), {name.data(), name.size()})) continue;
             if (*header) return name;
-            *header = value;
+            *header = header == &request_.caller ? percent_decoded(value) : std::string(value);
         }
     }
     beast_->get().clear();

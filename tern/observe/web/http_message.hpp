@@ -28,6 +28,8 @@ struct Request {
     Header key{};
     Header sequence{};
     Header stamp{};
+    Header caller{};        ///< It is percent-decoded.
+    Header trace_parent{};  ///< the last, if there are several
     Header last_event_id{};
     Header wanted_headers{};  ///< Access-Control-Request-Headers
     std::string body{};

@@ -834,6 +834,8 @@ constexpr SettingMeaning kHttpApi[] = {
      "Names a PEM file with authorities whose certificates identify HTTP callers, with the role "
      "client."},
     {"tern.http.max.connections", "Limits the open connections."},
+    {"tern.http.front.ends",
+     "Lists the callers that may name their own user in the header Tern-Caller, as operators may."},
     {"tern.http.max.sessions",
      "Limits the cluster sessions that a gateway keeps, one for each caller. Further callers take "
      "turns. In a member, the default is lower if aeron.cluster.max.sessions is."},

@@ -24,6 +24,7 @@ from .errors import (
     StateError,
 )
 from .events import Cursor, EventOptions, EventStatus, QueryReply, ServiceEvent
+from .handlers import Problem, command, named, query
 from .harness import Harness, Snapshot
 from .history import AnsweredQuery, ClientEvent, EntryKind, LogEntry, Output, OutputKind, Run
 from .member import Member, run_service
@@ -64,6 +65,7 @@ __all__ = [
     "Output",
     "OutputKind",
     "PlainClient",
+    "Problem",
     "QueryError",
     "QueryFailedError",
     "QueryReply",
@@ -83,6 +85,9 @@ __all__ = [
     "StateMachine",
     "Store",
     "StoredStateMachine",
+    "command",
+    "named",
+    "query",
     "run_service",
     "simulate",
 ]

@@ -57,6 +57,11 @@ def decode(text: bytes) -> str:
     return text.decode(errors="backslashreplace")
 
 
+def view_of(data: bytes) -> tuple[CData, int]:
+    """An argument of the type tern_bytes."""
+    return ffi.from_buffer(data), len(data)
+
+
 def copy_bytes(view: CData) -> bytes:
     """Copies a tern_bytes out of the library."""
     copy: bytes = ffi.unpack(view.data, view.length)

@@ -2,15 +2,28 @@
 
 import dataclasses
 import inspect
+import json
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ._abi import CData, Data, check, running, to_bytes, to_c_string, to_integer, to_positive_nanos
-from ._failures import callback, is_local, query_callback, void_callback
+from ._abi import (
+    CData,
+    Data,
+    check,
+    running,
+    to_bytes,
+    to_c_string,
+    to_integer,
+    to_positive_nanos,
+    view_of,
+)
+from ._failures import callback, is_local, query_callback, query_failure, void_callback
 from ._native import ffi, lib
+from ._schemas import to_json
 from .errors import RefusedError
 from .events import EventOptions
+from .handlers import Handler, Problem, find_handlers
 from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine, StoredStateMachine
 
 # The library holds one part of a snapshot in memory. A part ends at either of these limits.
@@ -40,6 +53,7 @@ class _Instance:
     machine: StateMachine
     unsaved: Iterator[Data] | None = None  # the rest of the snapshot that is being written
     referents: Sequence[CData] = ()  # what the table from py_configure points to
+    handlers: Sequence[Handler] = ()
 
 
 # The pointers to the instances that the library has created and not yet destroyed.
@@ -65,7 +79,7 @@ class Service:
         self.first_made = threading.Event()
         self.failure: Exception | None = None
         self.table = ffi.new("tern_service*", {"size": ffi.sizeof("tern_service")})
-        for name in ("create", "configure", "destroy", "save", *_EVENTS):
+        for name in ("create", "configure", "destroy", "save", "on_handler", *_EVENTS):
             setattr(self.table, name, getattr(lib, f"py_{name}"))
         self.table.user = self._pointer = ffi.new_handle(self)
         if not for_member:
@@ -134,7 +148,22 @@ def _set_options(table: CData, machine: StateMachine) -> list[CData]:
     if machine.answers_queries:
         _require_plain_function(machine.on_query, "on_query")
         table.on_query = lib.py_on_query
-    return _set_event_options(table, machine.event_options) + _set_schema(table, machine.schema)
+    referents = _set_event_options(table, machine.event_options) + _set_handlers(table, machine)
+    return referents + _set_schema(table, machine.schema)
+
+
+def _set_handlers(table: CData, machine: StateMachine) -> list[CData]:
+    handlers = find_handlers(machine)
+    for handler in handlers:
+        _require_plain_function(handler.method, handler.description["name"])
+    if getattr(machine.on_message, "__func__", None) is StateMachine.on_message:
+        if not handlers:
+            raise TypeError(f"{type(machine).__name__} needs on_message(), or handlers")
+        table.on_message = ffi.NULL
+    if not handlers:
+        return []
+    table.handlers = text = ffi.new("char[]", to_json([each.description for each in handlers]))
+    return [text]
 
 
 def _set_schema(table: CData, schema: Sequence[str]) -> list[CData]:
@@ -190,7 +219,8 @@ def py_configure(instance: CData, table: CData) -> int:
 
 @callback
 def py_create(user: CData, instance: CData) -> int:
-    instance[0] = pointer = ffi.new_handle(_Instance(_from_handle(user).make()))
+    machine = _from_handle(user).make()
+    instance[0] = pointer = ffi.new_handle(_Instance(machine, handlers=find_handlers(machine)))
     _instances.add(pointer)
     return _OK
 
@@ -303,6 +333,32 @@ def _reply(machine: StateMachine, caller: bytes, request: bytes) -> None:
         _refuse(refusal)
     else:
         check(lib.tern_reply(running.context, reply, len(reply)))
+
+
+@callback
+def py_on_handler(instance: CData, context: int, index: int, data: CData, length: int) -> int:
+    handler: Handler = _from_handle(instance).handlers[index]
+    try:
+        return _run(context, _handle, handler, _unpack(data, length))
+    except Exception as error:
+        if handler.description["kind"] == "query":
+            return query_failure(error)
+        raise
+
+
+def _handle(handler: Handler, arguments: bytes) -> None:
+    try:
+        result = to_json(handler.method(**handler.convert(json.loads(arguments))))
+    except RefusedError as refusal:
+        _refuse(refusal)
+    except Problem as problem:
+        if is_local(problem, set()):
+            raise
+        detail = to_json(problem) if dataclasses.is_dataclass(problem) else b""
+        texts = map(view_of, (problem.code.encode(), b"", detail))
+        check(lib.tern_refuse_with(running.context, problem.http_status, *texts))
+    else:
+        check(lib.tern_reply(running.context, result, len(result)))
 
 
 def _refuse(refusal: RefusedError) -> None:

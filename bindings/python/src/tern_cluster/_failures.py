@@ -45,6 +45,12 @@ def query_callback(function: _Function) -> _Function:
     return function
 
 
+def query_failure(error: Exception) -> int:
+    """The same for a callback that runs queries and commands."""
+    _on_query_exception(None, error, error.__traceback__)
+    return int(lib.TERN_ERROR_CALLBACK)
+
+
 def void_callback(function: _Function) -> _Function:
     ffi.def_extern(onerror=_on_exception)(function)
     return function

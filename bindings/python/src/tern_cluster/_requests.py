@@ -1,13 +1,17 @@
 """The requests and responses that the clients and the harness share."""
 
 import abc
-from collections.abc import Sequence
-from typing import NamedTuple, cast
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple, cast
 
 from . import errors
 from ._abi import INT32_MAX, CData, Data, copy_bytes, decode, to_bytes, to_integer
 from ._native import ffi, lib
 from .events import Cursor, EventStatus, QueryReply, ServiceEvent
+from .handlers import named
+
+Arguments = Mapping[str, object] | None
 
 BATCH_BYTES = 256 << 10
 
@@ -57,6 +61,10 @@ def result_request(command: Data, name: str, cursor: Cursor) -> Request:
 
 def query_request(query: Data, **fields: bytes) -> Request:
     return Request(lib.TERN_REQUEST_QUERY, None, bytes=to_bytes(query, "request"), **fields)
+
+
+def caller_field(caller: Data | None) -> dict[str, bytes]:
+    return {} if caller is None else {"principal": to_bytes(caller, "caller")}
 
 
 def events_request(after: Cursor | None, max_bytes: int = BATCH_BYTES) -> Request:
@@ -137,6 +145,25 @@ class Reader(abc.ABC):
     def query(self, request: Data) -> bytes:
         """Returns a reply that reflects everything acknowledged or read before. It logs nothing."""
         return self._request(query_request(request)).data
+
+    def call_handler(
+        self,
+        name: str,
+        arguments: Arguments = None,
+        *,
+        key: Data | None = None,
+        caller: Data | None = None,
+    ) -> Any:
+        """Applies a named command once, and returns its result. An operator may set `caller`."""
+        request = command_request(named(name, arguments), key, 0, **caller_field(caller))
+        return json.loads(self._request(request).data)
+
+    def query_handler(
+        self, name: str, arguments: Arguments = None, *, caller: Data | None = None
+    ) -> Any:
+        """Makes a named query, and returns its result."""
+        request = query_request(named(name, arguments), **caller_field(caller))
+        return json.loads(self._request(request).data)
 
     def read(self, request: Data) -> QueryReply:
         """Like query(), with the cursor from which events continue the reply without a gap."""

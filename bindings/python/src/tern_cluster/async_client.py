@@ -2,17 +2,21 @@
 
 import asyncio
 import collections
+import json
 from collections.abc import AsyncIterator, Callable, Mapping
-from typing import Self, cast
+from typing import Any, Self, cast
 
 from ._abi import Data, to_positive_nanos
 from ._connection import Connection, Event, Inbox
 from ._native import lib
 from ._requests import (
     BATCH_BYTES,
+    Arguments,
     Request,
     Response,
     call_request,
+    caller_field,
+    command_request,
     consumer_request,
     events_request,
     query_request,
@@ -21,6 +25,7 @@ from ._requests import (
 )
 from .errors import ClosedError, NotAppliedError, OutcomeUnknownError, StateError
 from .events import Cursor, EventStatus, QueryReply, ServiceEvent
+from .handlers import named
 
 _Pending = tuple[Request | bytes, asyncio.Future[Response]]
 
@@ -63,6 +68,25 @@ class AsyncClient:
     async def query(self, request: Data) -> bytes:
         """Returns a reply that reflects everything acknowledged or read before. It logs nothing."""
         return (await self.read(request)).reply
+
+    async def call_handler(
+        self,
+        name: str,
+        arguments: Arguments = None,
+        *,
+        key: Data | None = None,
+        caller: Data | None = None,
+    ) -> Any:
+        """Applies a named command once, and returns its result. An operator may set `caller`."""
+        request = command_request(named(name, arguments), key, 0, **caller_field(caller))
+        return json.loads((await self._request(request)).data)
+
+    async def query_handler(
+        self, name: str, arguments: Arguments = None, *, caller: Data | None = None
+    ) -> Any:
+        """Makes a named query, and returns its result."""
+        request = query_request(named(name, arguments), **caller_field(caller))
+        return json.loads((await self._request(request)).data)
 
     async def read(self, request: Data) -> QueryReply:
         """Like query(), with the cursor from which events continue the reply without a gap."""

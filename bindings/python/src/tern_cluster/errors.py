@@ -1,7 +1,8 @@
 """The package's exceptions. A wrong argument raises TypeError or ValueError instead."""
 
 import enum
-from typing import TYPE_CHECKING
+import json
+from typing import TYPE_CHECKING, Any
 
 from ._native import lib
 
@@ -115,6 +116,11 @@ class RefusedError(NotAppliedError, QueryError):
     def __init__(self, reply: str | bytes | bytearray | memoryview) -> None:
         self.reply = reply.encode() if isinstance(reply, str) else bytes(memoryview(reply))
         super().__init__(self.reply)
+
+    @property
+    def problem(self) -> dict[str, Any] | None:
+        """A handler's refusal, with http_status, error, message and detail."""
+        return json.loads(self.reply) if self.reply.startswith(b'{"http_status":') else None
 
     def __str__(self) -> str:
         return self.reply.decode(errors="backslashreplace")

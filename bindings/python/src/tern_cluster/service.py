@@ -3,11 +3,12 @@
 import abc
 import dataclasses
 import enum
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import ClassVar
 
-from ._abi import CData, Data, check, copy_bytes, running, to_bytes, to_integer
+from ._abi import CData, Data, check, copy_bytes, running, to_bytes, to_integer, to_nanos, view_of
 from ._native import ffi, lib
+from ._schemas import to_json
 from .errors import StateError
 from .events import EventOptions
 from .store import Store
@@ -81,6 +82,29 @@ class Cluster:
         is_full = ffi.new("int32_t*")
         check(lib.tern_events_full(self._current(), is_full))
         return bool(is_full[0])
+
+    @property
+    def caller(self) -> str:
+        """The principal for whom the running handler works. It is empty without security."""
+        view = ffi.new("tern_bytes*")
+        check(lib.tern_get_caller(self._current(), view))
+        return copy_bytes(view).decode(errors="surrogateescape")
+
+    def schedule(
+        self, seconds: float, name: str, arguments: Mapping[str, object] | None = None
+    ) -> int:
+        """Runs a named command once, after this delay and for the same caller. Returns its id.
+
+        Only the handler of a command may call this and cancel().
+        """
+        texts = to_bytes(name, "name"), to_json(dict(arguments or {}))
+        delay_ns, result = to_nanos(max(seconds, 0), "seconds"), ffi.new("int64_t*")
+        check(lib.tern_schedule_command(self._current(), delay_ns, *map(view_of, texts), result))
+        return int(result[0])
+
+    def cancel(self, command: int) -> bool:
+        """Returns False if that command has already run, or was cancelled before."""
+        return check(lib.tern_cancel_command(self._current(), to_integer(command, "command")))
 
     def sessions(self) -> list[int]:
         """Returns the ids of the open sessions in ascending order."""
@@ -195,9 +219,12 @@ class StateMachine(abc.ABC):
     versions: ClassVar[range] = range(1)
     """The versions of its behaviour that the service implements, within 0 to 255."""
 
-    @abc.abstractmethod
     def on_message(self, sender: int | None, message: bytes, /) -> None:
-        """Applies a message. `sender` is a session id, or None if a service offered the message."""
+        """Applies a message. `sender` is a session id, or None if a service offered the message.
+
+        It gets no named requests, and a service with handlers may omit it.
+        """
+        raise NotImplementedError("the service has no on_message()")
 
     @abc.abstractmethod
     def save(self) -> Iterable[Data]:
@@ -244,11 +271,11 @@ class StateMachine(abc.ABC):
         """The service's SQL database. It needs a `schema`."""
         return _STORE
 
-    def emit(self, event: Data) -> None:
-        """Appends an event of up to 64 KiB to the service's stream. It needs `event_options`."""
+    def emit(self, event: Data | dict[str, object]) -> None:
+        """Appends an event of up to 64 KiB, or a dict as JSON. It needs `event_options`."""
         if not running.context:
             raise _outside_callback("emit()")
-        event = to_bytes(event, "event")
+        event = to_json(event) if isinstance(event, dict) else to_bytes(event, "event")
         check(lib.tern_emit(running.context, event, len(event)))
 
     def answer(self, session: int | None, message: Data) -> None:

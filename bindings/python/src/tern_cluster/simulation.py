@@ -36,6 +36,12 @@ class CommandRequest:
     client: int  # from 0
     number: int  # counts this client's commands in this run, from 0
     random: random.Random  # depends only on the run's seed
+    _context: int = dataclasses.field(default=0, repr=False, compare=False)
+
+    def call_as(self, caller: Data) -> None:
+        """Sends this command or query as that principal."""
+        name = to_bytes(caller, "caller")
+        check(lib.tern_set_caller(self._context, name, len(name)))
 
 
 class Culprit(enum.Enum):
@@ -148,7 +154,7 @@ def py_query(user: CData, context: int, client: int, number: int) -> int:
 def _generate(name: str, user: CData, context: int, client: int, number: int) -> int:
     seed = ffi.new("int64_t*")
     check(lib.tern_random(context, 1, INT64_MAX, seed))
-    request = CommandRequest(client, number, random.Random(seed[0]))
+    request = CommandRequest(client, number, random.Random(seed[0]), context)
     command = to_bytes(getattr(ffi.from_handle(user), name)(request), f"the result of {name}()")
     check(lib.tern_set_command(context, command, len(command)))
     return int(lib.TERN_OK)

@@ -17,6 +17,13 @@ class Rows(list[tuple[Any, ...]]):
     changes: int = 0
     """The number of rows that an INSERT, UPDATE or DELETE has changed."""
 
+    columns: tuple[str, ...] = ()
+    """The names of the columns. It is empty if there is no row."""
+
+    def dicts(self) -> list[dict[str, Any]]:
+        """Returns each row as a dict by the names of its columns."""
+        return [dict(zip(self.columns, row, strict=True)) for row in self]
+
     def value(self) -> Any:
         """Returns the first value of the first row, or raises LookupError if there is no row."""
         if not self:

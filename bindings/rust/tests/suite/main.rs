@@ -5,6 +5,7 @@ mod clients;
 mod failures;
 #[allow(dead_code)] // It includes the `main` of an example.
 mod guide;
+mod handlers;
 mod harness;
 mod processes;
 mod reads;

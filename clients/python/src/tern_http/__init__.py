@@ -4,7 +4,8 @@ from ._async_client import AsyncClient
 from ._client import Client
 from ._connections import HttpRequest, HttpResponse
 from ._member import Transport
-from ._wire import Consumer, Error, Event, EventStatus, Reading, Status
+from ._pool import Worker
+from ._wire import Consumer, Error, Event, EventStatus, Reading, Status, named
 
 __all__ = [
     "AsyncClient",
@@ -18,4 +19,6 @@ __all__ = [
     "Reading",
     "Status",
     "Transport",
+    "Worker",
+    "named",
 ]

@@ -3,16 +3,16 @@
 import asyncio
 import contextlib
 import inspect
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from typing import Any, Self, TypeVar
 
 from . import _consumer, _requests
 from ._base import BaseClient
 from ._dispatcher import Request
-from ._wire import Event, EventStatus, Reading
+from ._pool import Pool, Result, Worker
+from ._wire import Event, EventStatus, Reading, named
 
 T = TypeVar("T")
-Result = bytes | str | None
 
 
 class AsyncClient(BaseClient):
@@ -28,6 +28,29 @@ class AsyncClient(BaseClient):
 
     async def query(self, query: bytes | str, *, timeout: float | None = None) -> bytes:
         return await self._run(_requests.query(query), timeout)
+
+    async def call_handler(
+        self,
+        name: str,
+        arguments: Mapping[str, object] | None = None,
+        *,
+        key: str | None = None,
+        caller: str | None = None,
+        timeout: float | None = None,
+    ) -> Any:
+        request = _requests.for_caller(_requests.call(named(name, arguments), key), caller)
+        return _requests.handler_result(await self._run(request, timeout))
+
+    async def query_handler(
+        self,
+        name: str,
+        arguments: Mapping[str, object] | None = None,
+        *,
+        caller: str | None = None,
+        timeout: float | None = None,
+    ) -> Any:
+        request = _requests.for_caller(_requests.query(named(name, arguments)), caller)
+        return _requests.handler_result(await self._run(request, timeout))
 
     async def read(self, query: bytes | str, *, timeout: float | None = None) -> Reading:
         return await self._run(_requests.read(query), timeout)
@@ -61,8 +84,21 @@ class AsyncClient(BaseClient):
         await self._run(_requests.change_consumer("DELETE", name), timeout)
 
     async def consume(
-        self, name: str, handler: Callable[[Event], Awaitable[Result] | Result]
+        self,
+        name: str,
+        handler: Callable[[Event], Awaitable[Result] | Result],
+        worker: Worker | None = None,
     ) -> None:
+        async def handle(event: Event) -> Result:
+            outcome = handler(event)
+            return await outcome if inspect.isawaitable(outcome) else outcome
+
+        if worker is not None:
+            pool = Pool(worker, handle, self.read_events)
+            try:
+                return await self.consume(name, pool.result_of)
+            finally:
+                await pool.close()
         steps = _consumer.consume(name)
         result: Any = None
         while (step := _consumer.advance(steps, result)) is not None:
@@ -70,8 +106,8 @@ class AsyncClient(BaseClient):
                 result = (await self._wait(step, None)).result
             elif not isinstance(step, Event):
                 await asyncio.sleep(step)
-            elif inspect.isawaitable(result := handler(step)):
-                result = await result
+            else:
+                result = await handle(step)
 
     async def aclose(self) -> None:
         self._dispatcher().close()

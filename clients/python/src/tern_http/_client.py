@@ -2,13 +2,14 @@
 
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Self, TypeVar
 
 from . import _consumer, _requests
 from ._base import BaseClient
 from ._dispatcher import Request
-from ._wire import Event, EventStatus, Reading
+from ._pool import Result, Worker, pool_on_threads
+from ._wire import Event, EventStatus, Reading, named
 
 T = TypeVar("T")
 
@@ -32,6 +33,31 @@ class Client(BaseClient):
     def query(self, query: bytes | str, *, timeout: float | None = None) -> bytes:
         """Makes a linearizable read. Concurrent queries travel in batches."""
         return self._run(_requests.query(query), timeout)
+
+    def call_handler(
+        self,
+        name: str,
+        arguments: Mapping[str, object] | None = None,
+        *,
+        key: str | None = None,
+        caller: str | None = None,
+        timeout: float | None = None,
+    ) -> Any:
+        """Applies a named command once, and returns its result. A front end passes its `caller`."""
+        request = _requests.for_caller(_requests.call(named(name, arguments), key), caller)
+        return _requests.handler_result(self._run(request, timeout))
+
+    def query_handler(
+        self,
+        name: str,
+        arguments: Mapping[str, object] | None = None,
+        *,
+        caller: str | None = None,
+        timeout: float | None = None,
+    ) -> Any:
+        """Makes a named query, and returns its result."""
+        request = _requests.for_caller(_requests.query(named(name, arguments)), caller)
+        return _requests.handler_result(self._run(request, timeout))
 
     def read(self, query: bytes | str, *, timeout: float | None = None) -> Reading:
         """Makes a query, and also returns the cursor from which events() follows its reply."""
@@ -80,13 +106,20 @@ class Client(BaseClient):
         """Fails this process's unfinished and later requests with the code "closed"."""
         self._dispatcher().close()
 
-    def consume(self, name: str, handler: Callable[[Event], bytes | str | None]) -> None:
+    def consume(
+        self, name: str, handler: Callable[[Event], Result], worker: Worker | None = None
+    ) -> None:
         """Passes a consumer's events to the handler, in order, until the client is closed.
 
         It acknowledges them, and waits through outages. If the handler returns a command, that is
         applied exactly once for its event. The handler itself may see an event again after a
         restart. An exception of the handler, or an Error that waiting cannot cure, ends the loop.
+        With a `worker`, handlers run on other threads, several at once, and are tried again.
         """
+        if worker is not None:
+            with pool_on_threads(worker, handler, self.read_events) as result_of:
+                self.consume(name, result_of)
+            return
         steps = _consumer.consume(name)
         result: Any = None
         while (step := _consumer.advance(steps, result)) is not None:

@@ -1,6 +1,9 @@
 """The request for each operation, and the checks of its arguments."""
 
+import json
 import re
+import urllib.parse
+from typing import Any
 
 from . import _wire
 from ._connections import HttpResponse
@@ -50,6 +53,21 @@ def call(command: bytes | str, key: str | None) -> Request[bytes]:
 
 def query(text: bytes | str) -> Request[bytes]:
     return Request("POST", "/v1/query", _reply, _body(text, _wire.MAX_QUERY), kind=Kind.QUERIES)
+
+
+def for_caller(request: Request[bytes], caller: str | None) -> Request[bytes]:
+    """A batch has one caller, so the request travels alone."""
+    if caller is not None:
+        request.headers = {**request.headers, "Tern-Caller": urllib.parse.quote(caller)}
+        request.kind = Kind.SINGLE_CALLS if request.kind is Kind.CALLS else Kind.SINGLES
+    return request
+
+
+def handler_result(reply: bytes) -> Any:
+    try:
+        return json.loads(reply)
+    except ValueError:
+        raise Error("reply_lost", Status.REPLY_LOST, "the result is not JSON") from None
 
 
 def read(text: bytes | str) -> Request[Reading]:

@@ -5,9 +5,9 @@ import enum
 import json
 import re
 import struct
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 BATCH_TYPE = "application/vnd.tern.batch"
 EVENTS_TYPE = "application/vnd.tern.events"
@@ -20,6 +20,7 @@ MALFORMED = (ValueError, KeyError, TypeError, OverflowError, RecursionError, str
 CURSOR = re.compile(r"0|[0-9]{1,20}-[0-9a-f]{16}")
 KEY = re.compile(r"[!-~]([ -~]{0,253}[!-~])?")
 CONSUMER = re.compile(r"[\w-][\w.-]{0,63}", re.ASCII)
+_HANDLER = re.compile(r"[A-Za-z]\w{0,63}", re.ASCII)
 
 ITEM_HEADER = struct.Struct("<I")
 _RESULT_HEADER = struct.Struct("<IH")
@@ -60,6 +61,13 @@ class Error(Exception):
         self.status = status
         self.message = message
         self.oldest = oldest
+
+    @property
+    def problem(self) -> dict[str, Any] | None:
+        """A handler's refusal, with http_status, error, message and detail."""
+        if self.reply is None or not self.reply.startswith(b'{"http_status":'):
+            return None
+        return dict(json.loads(self.reply))
 
     def __str__(self) -> str:
         return f"{self.message} ({self.code}, {self.status})"
@@ -106,6 +114,15 @@ class EventStatus:
     bytes: int
     max_bytes: int
     consumers: list[Consumer]
+
+
+def named(name: str, arguments: Mapping[str, object] | None = None) -> bytes:
+    """Returns the bytes that call a handler, such as a worker's result."""
+    if not _HANDLER.fullmatch(name):
+        message = f"{name!r} is not a name of 1 to 64 letters, digits and underscores"
+        raise Error("invalid", Status.NOT_APPLIED, message)
+    text = json.dumps(dict(arguments or {}), separators=(",", ":"), ensure_ascii=False)
+    return b"\xf7NAME\x9c" + f"{name} {text}".encode()
 
 
 def encode_batch(items: Iterable[bytes]) -> bytes:

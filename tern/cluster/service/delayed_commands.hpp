@@ -1,0 +1,48 @@
+#pragma once
+// The commands that a service has scheduled for later. They are replicated state, which lies where
+// the service's own does (HND-4).
+//
+// Thread safety: none; the service's thread.
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "tern/base/function_ref.hpp"
+#include "tern/cluster/store/store.hpp"
+
+namespace tern::cluster {
+
+class DelayedCommands {
+  public:
+    struct Command {
+        std::string request;
+        std::string caller;
+    };
+
+    /// The timer of a command has this id plus the command's.
+    static constexpr std::int64_t kFirstTimer = std::int64_t{0x7E52} << 48;
+    static constexpr std::int64_t kMaxId = (std::int64_t{1} << 48) - 1;
+
+    [[nodiscard]] static std::unique_ptr<DelayedCommands> in_memory();
+    [[nodiscard]] static std::unique_ptr<DelayedCommands> in_store(std::function<Store&()> store);
+    virtual ~DelayedCommands() = default;
+
+    /// Returns an id from 1 up, which no other command has had.
+    virtual std::int64_t add(Command command) = 0;
+    [[nodiscard]] virtual std::optional<Command> find(std::int64_t id) = 0;
+    /// Returns whether it existed.
+    virtual bool erase(std::int64_t id) = 0;
+
+    // A store does the following by itself.
+    /// Keeps or undoes the changes since the last call.
+    virtual void settle(bool /*keeps_changes*/) {}
+    virtual void save(FunctionRef<void(ConstBytes)> /*write*/) const {}
+    /// Takes the records of a snapshot up to the first of the service's own, for which it returns
+    /// false. Throws Error.
+    virtual bool load(ConstBytes /*record*/) { return false; }
+};
+
+}  // namespace tern::cluster
