@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "tern/cluster/client/typed_json.hpp"
 #include "tern/node/embedded_client.hpp"
 
 namespace {
@@ -28,9 +29,10 @@ void request_payout(const std::filesystem::path& directory, const std::string& k
     }
     for (;;) {
         for (const auto& event : bank.read_events(done)) {
-            const std::string hold = event.data.substr(0, event.data.find(' '));
-            request_payout(provider, hold, event.data);
-            bank.call("paid " + hold, {.cursor = event.cursor, .consumer = "payouts"});
+            const nlohmann::json hold = nlohmann::json::parse(event.data).at("hold");
+            request_payout(provider, hold.dump(), event.data);
+            tern::cluster::call_handler(bank, "paid", {{"hold", hold}},
+                                        {.cursor = event.cursor, .consumer = "payouts"});
             done = event.cursor;
             fmt::print("paid {}\n", event.data);
             std::fflush(stdout);

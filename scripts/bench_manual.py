@@ -96,6 +96,7 @@ SECTIONS = {
     "interfaces": Section(
         "interfaces --json", "--rounds=5", "--rounds=1 --seconds=0.1", tables.by_row
     ),
+    "handlers": Section("handlers --json", "--rounds=5", "--rounds=1 --seconds=0.1", tables.by_row),
     "network": Section(
         "network --json",
         "--rounds=5 --messages=50000 --warm-up=30000",
@@ -158,6 +159,7 @@ def run_bench(tern: str, name: str, *options: str) -> str:
         "links": [sys.executable, f"{ROOT}/scripts/bench_links.py", f"--tern={tern}"],
         "paced": [sys.executable, f"{ROOT}/scripts/bench_paced.py"],
         "interfaces": [sys.executable, f"{ROOT}/scripts/bench_interfaces.py"],
+        "handlers": [sys.executable, f"{ROOT}/scripts/bench_handlers.py"],
         "store": [sys.executable, f"{ROOT}/scripts/bench_store.py"],
         "store-size": [sys.executable, f"{ROOT}/scripts/bench_store_size.py"],
         "http": [f"{PEERS}/bench", f"--tern={tern}", *peers],

@@ -266,6 +266,7 @@ def bench(tier: Tier) -> None:
     tier.step("paced", "./dev", "bench", "paced", "--rounds=1", "--seconds=0.1")
     tier.step("store", "./dev", "bench", "store", "--rounds=1", "--seconds=1", "--accounts=10")
     tier.step("interfaces", "./dev", "bench", "interfaces", "--rounds=1", "--seconds=0.1")
+    tier.step("handlers", "./dev", "bench", "handlers", "--rounds=1", "--seconds=0.1")
     tier.step("import", "./dev", "bench", "import", "--rows=1000")
     tier.step("store size", "./dev", "bench", "store-size", "--megabytes=1", "--seconds=1")
     tier.step("expiry", "./dev", "bench", "expiry", "--percent=1", "--seconds=1")

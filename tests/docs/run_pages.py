@@ -301,7 +301,9 @@ def main() -> int:
     programs = pathlib.Path(sys.argv[1]).resolve()
     prints = "--print" in sys.argv
     pages = [pathlib.Path(name) for name in sys.argv[2:] if name != "--print"]
-    pages = pages or [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+    # bindings/python/check runs the tutorial, which needs the Python packages.
+    manual = set((ROOT / "docs").glob("*.md")) - {ROOT / "docs/tutorial.md"}
+    pages = pages or [ROOT / "README.md", *sorted(manual)]
     if subprocess.run([*ON_OWN_MACHINE, "true"], check=False, capture_output=True).returncode != 0:
         print("skipped: this takes the rights of root, for a network of its own")
         return SKIPPED

@@ -5,6 +5,7 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/cluster_client.hpp"
+#include "tern/cluster/client/named_request.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 int main(int argc, char** argv) try {
@@ -18,8 +19,9 @@ int main(int argc, char** argv) try {
     const auto aeron = tern::client::Aeron::connect();
     const auto session = tern::cluster::ClusterClient::connect(context, *aeron);
     const auto idle = tern::platform::make_idle_strategy("backoff");
+    const auto visit = tern::cluster::NamedRequest{"visit", R"({"name":"Nobody"})"}.encode();
     for (int i = 0; i < kCommands; ++i) {
-        while (session->offer("Nobody") < 0) idle->idle(0);
+        while (session->offer(visit) < 0) idle->idle(0);
     }
     std::puts("all sent");
     std::fflush(stdout);

@@ -13,6 +13,7 @@ How they are built is read from the section "Link against it" of docs/api.md. Th
 those of examples/.
 """
 
+import json
 import concurrent.futures
 import ctypes
 import os
@@ -201,12 +202,12 @@ def serve_as_the_readme(tern: pathlib.Path, scratch: pathlib.Path) -> None:
     with Running(scratch / "service", *flags) as member:
         member.await_line("ready")
         greeting = [f"{scratch}/client", members]
-        assert run(*greeting) == "Hello Ada, you are visitor 1\n"
+        assert json.loads(run(*greeting)) == {"name": "Ada", "visitor": 1}
         with Running("env", f"AERON_DIR={driver}", scratch / "deaf", members) as deaf:
             deaf.await_line("all sent")
         # On a busy machine these commands may take longer than the 5 s that the client waits.
         patiently = ["sh", "-c", '"$@" || "$@" || "$@"', "-"]
-        assert int(run(*patiently, *greeting).split()[-1]) > 1000
+        assert json.loads(run(*patiently, *greeting).split()[-1])["visitor"] > 1000
         run(tern, "cluster-tool", scratch / "data", "shutdown", "--wait")
         member.end()
 

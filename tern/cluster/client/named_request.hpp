@@ -1,4 +1,4 @@
-// The bytes of a request for a named handler, and of its refusal. Spec: chapter 58.
+// The bytes of a request for a named handler, and of its refusal. Spec: chapter 59.
 #pragma once
 
 #include <algorithm>

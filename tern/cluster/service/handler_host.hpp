@@ -1,6 +1,6 @@
 #pragma once
 // Runs the handlers of one StateMachine: for a call, for a query, and when a delayed command is
-// due. Spec: chapter 58.
+// due. Spec: chapter 59.
 //
 // Thread safety: none; the service's thread.
 
