@@ -170,6 +170,8 @@ class OfflineHost::Impl final : public Applier {
         OfflineSnapshot snapshot{.point = {log_position_, cluster_time_},
                                  .time_unit = time_unit_,
                                  .service_version = service_version_};
+        snapshot.undoes_commands =
+            interfaces_.tables != nullptr && interfaces_.tables->undoes_commands();
         for (const auto& [id, open] : sessions_) snapshot.sessions.push_back(open.details());
         // The stream is reused only after a success, and only while the end of its term is far
         // away: a small snapshot never has to retry an offer in a container either.
@@ -218,8 +220,10 @@ class OfflineHost::Impl final : public Applier {
 
     /// A cluster begins to undo commands with its first call.
     void note_message(ConstBytes message) {
-        if (options_.is_new_log && interfaces_.tables != nullptr && CallEnvelope::read(message))
-            interfaces_.tables->begin_undoing();
+        if (options_.is_new_log && CallEnvelope::read(message)) begin_undoing();
+    }
+    void begin_undoing() noexcept {
+        if (interfaces_.tables != nullptr) interfaces_.tables->begin_undoing();
     }
 
     /// Runs a callback that is not part of the log, and therefore must not send.
@@ -368,6 +372,7 @@ void OfflineHost::start(const OfflineSnapshot& snapshot) {
         if (next == snapshot.messages.end()) return std::nullopt;
         return as_bytes(*next++);
     });
+    if (snapshot.undoes_commands) impl_->begin_undoing();
 }
 
 void OfflineHost::start_from_recording(const MessageSource& next, std::int64_t time) {

@@ -70,6 +70,7 @@ struct OfflineSnapshot {
     std::vector<OfflineSession> sessions{};
     std::vector<std::string> messages{};  ///< what on_take_snapshot offered
     std::int32_t service_version = 0;
+    bool undoes_commands = false;  ///< A call has begun that rule before the snapshot.
     bool operator==(const OfflineSnapshot&) const = default;
 };
 
