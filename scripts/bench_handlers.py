@@ -81,7 +81,10 @@ def worker_seconds(port: int) -> float:
         return report(event)
 
     worker = tern_http.Worker(
-        concurrency=100, key=lambda it: json.loads(it.data)["account"], attempts=3, on_failure=report
+        concurrency=100,
+        key=lambda it: json.loads(it.data)["account"],
+        attempts=3,
+        on_failure=report,
     )
     with tern_http.Client(f"127.0.0.1:{port}") as client:
         client.call_handler("pay", {"count": PAYMENTS, "accounts": 250})

@@ -102,6 +102,7 @@ class HandlersTest(unittest.TestCase):
 
         self.assertEqual(echo("eve:s2").json, {"text": "eve:"})
         self.assertEqual(echo("eve:s2", tern_caller="ada").error, "403 forbidden not_applied")
+        self.assertEqual(echo("web:s1", tern_caller="%E4").error, "400 invalid not_applied")
         for number in range(200):
             reply = echo("web:s1", tern_caller=f"%C3%A4{number}", idempotency_key="same")
             self.assertEqual(reply.json, {"text": f"ä{number}:"})

@@ -13,9 +13,9 @@ How they are built is read from the section "Link against it" of docs/api.md. Th
 those of examples/.
 """
 
-import json
 import concurrent.futures
 import ctypes
+import json
 import os
 import pathlib
 import re

@@ -157,8 +157,8 @@ impl<S: 'static> Handlers<S> {
     ) -> HandlerResult<()> {
         let mut cx = Context::new(context, sys::TERN_NO_SESSION.into());
         match self.runs[index](service, &mut cx, arguments) {
-            // SAFETY: The library validates the context and copies the bytes.
             Ok(it) => {
+                // SAFETY: The library validates the context and copies the bytes.
                 ffi::check(unsafe { sys::tern_reply(context, it.as_ptr().cast(), it.len()) })?
             }
             Err(error) => error.downcast::<Problem>()?.refuse(context)?,

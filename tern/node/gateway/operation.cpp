@@ -7,6 +7,8 @@
 #include <charconv>
 #include <utility>
 
+#include "tern/node/event_text.hpp"
+
 namespace tern::node::gateway {
 namespace {
 
@@ -227,8 +229,9 @@ Refusal read_caller(const Request& request, Operation& operation) {
     }
     if (!operation.is_named || !operation.consumer.empty())
         return bad_request("Tern-Caller works only for handlers, and cannot acknowledge events");
-    if (request.caller->empty() || request.caller->size() > cluster::kMaxKeyLength)
-        return bad_request("Tern-Caller must have 1 to 255 bytes");
+    if (request.caller->empty() || request.caller->size() > cluster::kMaxKeyLength ||
+        !is_valid_utf8(*request.caller))
+        return bad_request("Tern-Caller must have 1 to 255 bytes of UTF-8");
     operation.caller = {.principal = request.caller};
     return {};
 }

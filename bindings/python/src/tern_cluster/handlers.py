@@ -22,7 +22,7 @@ def named(name: str, arguments: Mapping[str, object] | None = None) -> bytes:
 
 
 @typing.dataclass_transform(eq_default=False)
-class Problem(Exception):  # noqa: N818
+class Problem(Exception):
     """The base class of a handler's refusals. Each subclass is a dataclass of the details.
 
         class InsufficientFunds(Problem, http_status=409):
@@ -61,6 +61,7 @@ class _Decorator:
     @overload
     def __call__(
         self,
+        /,
         *,
         name: str | None = None,
         since: int = 0,

@@ -73,7 +73,7 @@ fn handlers_have_types_callers_and_delays() -> tern::Result<()> {
 
 #[test]
 fn a_simulation_calls_as_any_caller() -> tern::Result<()> {
-    let options = tern::SimulationOptions { seeds: 1, seconds: 0, ..Default::default() };
+    let options = tern::SimulationOptions { seeds: 1, seconds: 1, ..Default::default() };
     let book = |request: &mut tern::CommandRequest| {
         request.call_as("grace");
         named("book", json!({"seat": request.random(0..=200)})).unwrap()
