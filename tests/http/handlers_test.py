@@ -74,8 +74,8 @@ class HandlersTest(unittest.TestCase):
         self.assertEqual((reply.json, *timing(reply)), ([], "queue", "run", "commit", "total"))
         counts = r'aeron_cluster_handler_requests_total\S*handler="{}",outcome="{}"'
         until(lambda: member.metric(counts.format("reports", "ok")) == 1)
-        for outcome, count in [("ok", 1), ("refused", 3), ("failed", 1)]:
-            until(lambda it=outcome, n=count: member.metric(counts.format("echo", it)) == n)
+        names = [counts.format("echo", outcome) for outcome in ["ok", "refused", "failed"]]
+        until(lambda: list(map(member.metric, names)) == [1, 3, 1])
         until(lambda: member.metric(r'aeron_cluster_handler_run_seconds_count\S*"echo"') == 5)
 
         described = json.load(Caller(member.port).open("GET /v1/openapi.json"))
@@ -132,7 +132,7 @@ class HandlersTest(unittest.TestCase):
         members = [self.start(f"--members {MEMBERS}", index=i) for i in range(3)]
         for member in members:
             member.await_log(": ready")
-        transfer = [BIN / "tern", "cluster-tool", "d0", "transfer-leadership", "0"]
+        transfer = [str(BIN / "tern"), "cluster-tool", "d0", "transfer-leadership", "0"]
         subprocess.run(transfer, check=True, capture_output=True)
         for number, ms in [(-1, 0), (-2, 0), (1, 0), (-2, 1500), (2, 1500)]:
             later = {"ms": ms, "report": {"id": number, "is_paid": True}}
@@ -141,7 +141,7 @@ class HandlersTest(unittest.TestCase):
         expected = [{"id": it, "is_paid": True} for it in (1, 2)]
         until(lambda: post(members[2].port, "queries/reports").json == expected)
         left = ["sql", "--store", "SELECT count(*) AS n FROM tern_delayed_commands"]
-        command = [BIN / "tern", *left, "--endpoints", MEMBERS]
+        command = [str(BIN / "tern"), *left, "--endpoints", MEMBERS]
         until(lambda: subprocess.check_output(command) == b"n\n0\n")
 
     def test_the_command_line(self) -> None:
