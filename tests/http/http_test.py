@@ -19,6 +19,7 @@ import tempfile
 import unittest
 
 from access_files_test import AccessFilesTest
+from backup_gap_test import BackupGapTest
 from events_test import EventsTest
 from handlers_test import HandlersTest
 from http_rig import BATCH, OPENAPI, Caller, Server, enter_test_machine, until, with_members
@@ -30,6 +31,7 @@ from verdict_test import VerdictTest
 
 __all__ = [
     "AccessFilesTest",
+    "BackupGapTest",
     "EventsTest",
     "HandlersTest",
     "HttpTest",

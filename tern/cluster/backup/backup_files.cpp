@@ -1,6 +1,7 @@
 #include "tern/cluster/backup/backup_files.hpp"
 
 #include "tern/client/context.hpp"
+#include "tern/cluster/log/earlier_copies.hpp"
 #include "tern/cluster/mark_file_places.hpp"
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
 
@@ -60,6 +61,8 @@ RecordingLog& BackupFiles::make_recording_log() {
 
 void BackupFiles::replace_recording_log(std::span<const RecordingLogEntry> entries) {
     try {
+        if (const auto* term = make_recording_log().find_last_term())
+            keep_as_earlier_copy(platform_.storage, cluster_directory_, term->recording_id);
         cluster::replace_recording_log(platform_.storage, cluster_directory_, entries);
         recording_log_.reset();
         (void)make_recording_log();

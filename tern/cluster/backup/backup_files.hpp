@@ -30,7 +30,8 @@ class BackupFiles {
         return recording_log_ ? &*recording_log_ : nullptr;
     }
     [[nodiscard]] RecordingLog& make_recording_log();
-    /// Makes these entries the only ones, durably and in one step.
+    /// Makes these entries the only ones, durably and in one step. The others become an earlier
+    /// copy.
     void replace_recording_log(std::span<const RecordingLogEntry> entries);
 
     void signal_ready();

@@ -8,6 +8,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/backup/live_log_copy.hpp"
+#include "tern/cluster/log/earlier_copies.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -71,6 +72,7 @@ std::optional<std::int64_t> BackupRetention::next_keep_from(std::int64_t verifie
 
 void BackupRetention::begin_deleting(std::int64_t verified_position) {
     if (const auto from = next_keep_from(verified_position)) {
+        forget_earlier_copies(storage_, directories_.cluster);
         round_.emplace(*archive_, *log_,
                        DeletionRound::Spec{log_recording_id_, *from, *from, obsolete_copies});
     }

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "tern/base/duration.hpp"
+#include "tern/cluster/log/earlier_copies.hpp"
 
 namespace tern::cluster {
 
@@ -50,7 +53,19 @@ void BackupStores::cancel() noexcept {
 }
 
 void BackupStores::merge(const RecordingLog& log) {
-    if (!merge_.poll()) merge_.request(log);
+    if (merge_.poll()) return;
+    if (!keep_from_) keep_from_ = oldest_needed(oldest_snapshot_position(log));
+    merge_.request(*keep_from_);
+}
+
+std::int64_t BackupStores::oldest_needed(std::int64_t oldest_listed) const {
+    std::int64_t oldest = oldest_listed;
+    for (const std::string& copy : earlier_copies(platform_.storage, cluster_directory_)) {
+        const RecordingLog log(platform_.storage, copy, RecordingLog::Open::read_only, 0);
+        if (const auto position = oldest_snapshot_position(log); position != kNullPosition)
+            oldest = std::min(oldest, position);
+    }
+    return oldest;
 }
 
 void BackupStores::close() noexcept {

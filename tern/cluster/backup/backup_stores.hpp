@@ -35,13 +35,18 @@ class BackupStores {
 
     /// Call it while nothing is being copied.
     void merge(const RecordingLog& log);
+    /// Call it when snapshots or earlier copies have come or gone.
+    void on_snapshots_changed() noexcept { keep_from_.reset(); }
     void close() noexcept;
 
   private:
+    [[nodiscard]] std::int64_t oldest_needed(std::int64_t oldest_listed) const;
+
     platform::Platform platform_;
     Progress progress_;
     std::string cluster_directory_;
     BackgroundMerge merge_;
+    std::optional<std::int64_t> keep_from_;
     std::optional<PageSource> source_;
     std::int64_t position_ = 0;
     std::optional<StoreCopy> copy_;

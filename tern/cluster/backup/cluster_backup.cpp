@@ -524,7 +524,8 @@ bool ClusterBackup::Impl::can_continue_copy() {
     if (is_start_checked_) return true;
     errors_.event(fmt::format(
         "the backup ends at position {}, and member {} has deleted its log up to {}. The backup "
-        "starts a new copy from that member's snapshot, so its history has a gap",
+        "starts a new copy from that member's snapshot, so its history has a gap. The points "
+        "before the gap stay restorable",
         live_log_->end_position(), answer_->member_id, outcome->relevant_id));
     copy_id_ = -1;
     release();
@@ -590,6 +591,7 @@ int ClusterBackup::Impl::update_recording_log() {
     }
     if (live_position_ < needed || (!is_copy_listed() && !is_new_copy_usable())) return 0;
     write_rows();
+    stores_.on_snapshots_changed();  // The next merge waits for the round that begins here.
     snapshots_.reset();
     retention_.begin(*local_, files_.make_recording_log(), copy_id_);
     counters_.at(BackupCounter::query_deadline)

@@ -25,6 +25,11 @@ std::optional<std::string> directory_with(platform::Storage& storage, std::strin
     return std::nullopt;
 }
 
+/// The result ends with a slash.
+std::string parent_of(const std::string& path) {
+    return path.substr(0, path.rfind('/', path.find_last_not_of('/')) + 1);
+}
+
 }  // namespace
 
 MemberDirectories find_member_directories(platform::Storage& storage, const std::string& directory,
@@ -42,10 +47,13 @@ MemberDirectories find_member_directories(platform::Storage& storage, const std:
                         "directory: it has no {}",
                         directory, kRecordingLogFileName));
     }
-    std::string parent = directory;
-    if (*cluster == directory) {
-        parent = storage.absolute(directory);
-        parent.erase(parent.rfind('/', parent.find_last_not_of('/')) + 1);
+    const std::string parent =
+        *cluster == directory ? parent_of(storage.absolute(directory)) : directory;
+    if (parent.ends_with(fmt::format("/{}/", kEarlierCopiesDirectory)) &&
+        storage.exists(join_path(parent_of(parent), kRecordingLogFileName))) {
+        auto directories = find_member_directories(storage, parent_of(parent), archive);
+        directories.earlier_copy = directory;
+        return directories;
     }
     std::vector<std::string> candidates{archive};
     if (archive.empty()) {
@@ -76,7 +84,8 @@ StoredLog::StoredLog(platform::Storage& storage, MemberDirectories directories,
     if (state.is_damaged()) {
         warnings_.push_back(state.path() + " is damaged, so the commit position is not known");
     }
-    const RecordingLog index(storage, directories_.cluster, RecordingLog::Open::read_only, 0);
+    const RecordingLog index(storage, directories_.of_recording_log(),
+                             RecordingLog::Open::read_only, 0);
     index_.assign(index.entries().begin(), index.entries().end());
     if (const auto& stored = state.state()) member_id_ = stored->member_id;
     const RecordingLogEntry* const term = index.find_last_term();

@@ -23,16 +23,24 @@
 
 namespace tern::cluster {
 
+/// In a backup's cluster directory; see earlier_copies.hpp.
+inline constexpr std::string_view kEarlierCopiesDirectory = "earlier";
+
 struct MemberDirectories {
     std::string cluster;
     std::string archive;
     std::string parent = {};  ///< of the cluster directory
     /// The cluster is known to have no other member, so nobody can replace an entry.
     bool is_single_member = false;
+    std::string earlier_copy = {};  ///< Its recording.log stands in for the cluster directory's.
+
+    [[nodiscard]] const std::string& of_recording_log() const noexcept {
+        return earlier_copy.empty() ? cluster : earlier_copy;
+    }
 };
 
-/// `directory` is a data directory or a cluster directory. Unless `archive` names the archive
-/// directory, it is expected beside the cluster directory.
+/// `directory` is a data directory, a cluster directory or an earlier copy in one. Unless `archive`
+/// names the archive directory, it is expected beside the cluster directory.
 [[nodiscard]] MemberDirectories find_member_directories(platform::Storage& storage,
                                                         const std::string& directory,
                                                         const std::string& archive = {});

@@ -222,8 +222,14 @@ void Assessor::check_own_records() {
     if (result_.has_point) return;
 
     const auto end = std::max(result_.has_hole ? log.to : log.recording.end, log.from);
-    const RecordingLog index(source_.storage(), directories.cluster, RecordingLog::Open::read_only,
-                             0);
+    const bool wants_point =
+        point_.before_position != INT64_MAX || point_.before_epoch_ms != INT64_MAX;
+    if (!directories.earlier_copy.empty() && wants_point && point_.before_position > end + 1) {
+        plan.losses.push_back(fmt::format(
+            "that point lies in a gap of the backup, which begins at position {}", end));
+    }
+    const RecordingLog index(source_.storage(), directories.of_recording_log(),
+                             RecordingLog::Open::read_only, 0);
     const auto* term = index.find_last_term();
     if (end < result_.committed) {
         plan.losses.push_back(

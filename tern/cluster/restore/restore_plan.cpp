@@ -28,7 +28,8 @@ RestorePlan plan_restore(const StoredLog& source, RestorePoint point,
     }
     const bool wants_point =
         point.before_position != INT64_MAX || point.before_epoch_ms != INT64_MAX;
-    if (wants_point && !assessment.has_point && !assessment.has_hole) {
+    if (wants_point && !assessment.has_point && !assessment.has_hole &&
+        source.directories().earlier_copy.empty()) {
         throw Error(
             fmt::format("the log ends before that point, at position {}. To restore all of it, "
                         "leave out --before",

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "tern/cluster/log/earlier_copies.hpp"
 #include "tern/cluster/log/stored_log.hpp"
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/restore/recording_extent.hpp"
@@ -212,6 +213,12 @@ void print_log(const LogOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     const cluster::StoredLog log =
         node::open_stored_log(platform.storage, *directory, options.archive);
+    if (log.directories().earlier_copy.empty()) {
+        for (const auto& copy :
+             cluster::earlier_copies(platform.storage, log.directories().cluster))
+            complain("this backup has a gap. For entries before it, run `tern log {}`",
+                     printable(copy));
+    }
     try {
         LogPrinter printer(options, selection, log);
         if (options.follow) return printer.follow();

@@ -1,5 +1,6 @@
 // tern restore: a new cluster from a backup or a member's directory.
 
+#include "tern/cluster/log/earlier_copies.hpp"
 #include "tern/cluster/restore/restore.hpp"
 #include "tern/cluster/revoked_names_file.hpp"
 #include "tern/cluster/service/data_directory.hpp"
@@ -35,7 +36,11 @@ void print_omitted(const cluster::StoredLog& source, const cluster::RestorePlan&
     const auto& log = plan.parts.front();
     for (const auto& loss : plan.losses) say("Accepted as lost: {}.", printable(loss));
     if (log.to >= log.recording.end) {
-        if (plan.losses.empty()) say("Nothing of the source's log was omitted.");
+        if (!source.directories().earlier_copy.empty()) {
+            say("What the backup has after its gap was omitted.");
+        } else if (plan.losses.empty()) {
+            say("Nothing of the source's log was omitted.");
+        }
         return;
     }
     say("The last {} of the source's log were omitted, from this entry on:",
@@ -96,7 +101,9 @@ void run_restore(const RestoreOptions& options) {
                                               : parse_restore_point(options.before.front());
     const platform::Platform platform = platform::posix::make_platform();
     auto& storage = platform.storage;
-    const auto source = node::open_stored_log(storage, options.source, options.archive);
+    const auto source = cluster::copy_that_begins_before(
+        node::open_stored_log(storage, options.source, options.archive), point.before_position,
+        point.before_epoch_ms);
     cluster::check_restore_target(source, options.target);
 
     Progress bar(

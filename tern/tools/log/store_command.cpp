@@ -1,5 +1,6 @@
 // tern store export: a service's store as a plain SQLite file.
 
+#include "tern/cluster/log/earlier_copies.hpp"
 #include "tern/cluster/log/store_history.hpp"
 #include "tern/node/stored_member.hpp"
 #include "tern/observe/text.hpp"
@@ -49,6 +50,11 @@ std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions&
         show("Exporting", offset, store.file().size());
     }
     bar.clear();
+    if (!log.directories().earlier_copy.empty() && options.until != INT64_MAX &&
+        options.until > log.end()) {
+        throw Error(fmt::format("that position lies in a gap of the backup, which begins at {}",
+                                log.end()));
+    }
     file.sync(true);
     if (!store.is_committed()) {
         write_text(
@@ -69,7 +75,9 @@ std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions&
 void export_store(const StoreExportOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     auto& storage = platform.storage;
-    const auto log = node::open_stored_log(storage, options.source, options.archive);
+    const auto log = cluster::copy_that_begins_before(
+        node::open_stored_log(storage, options.source, options.archive),
+        options.until == INT64_MAX ? INT64_MAX : options.until + 1);
     if (storage.exists(options.file))
         throw Error(
             fmt::format("{} exists already. Delete it, or choose another name", options.file));

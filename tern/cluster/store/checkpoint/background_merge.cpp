@@ -17,9 +17,8 @@ std::int64_t oldest_snapshot_position(const RecordingLog& log) {
     return oldest == INT64_MAX ? kNullPosition : oldest;
 }
 
-void BackgroundMerge::request(const RecordingLog& log) {
+void BackgroundMerge::request(std::int64_t keep_from) {
     if (platform_.clock.nano_time() < retry_ns_) return;
-    const std::int64_t keep_from = oldest_snapshot_position(log);
     const bool is_due = keep_from != kNullPosition && keep_from != keep_from_;
     if (is_due == is_running_) is_behind_ = is_due && !planted(Fault::late_merge_paced);
     if (is_running_ || !is_due) return;

@@ -30,7 +30,8 @@ class BackgroundMerge {
           reserve_(reserve) {}
 
     /// Starts a merge if one is due and none is running.
-    void request(const RecordingLog& log);
+    void request(const RecordingLog& log) { request(oldest_snapshot_position(log)); }
+    void request(std::int64_t keep_from);
     /// Returns true while a merge runs. If one has failed, it throws Error and tries again later.
     [[nodiscard]] bool poll();
     /// A paced merge writes one batch of pages for each poll(), unless the next one is already due.
