@@ -263,7 +263,15 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "tern_harness_verify_outcomes": "TERN_1.3",
         "tern_member_start_main": "TERN_1.3",
         "tern_set_metric": "TERN_1.3",
+        "tern_cancel_command": "TERN_1.4",
+        "tern_client_descriptor": "TERN_1.4",
+        "tern_client_take": "TERN_1.4",
+        "tern_completions_free": "TERN_1.4",
+        "tern_get_caller": "TERN_1.4",
         "tern_refuse": "TERN_1.4",
+        "tern_refuse_with": "TERN_1.4",
+        "tern_schedule_command": "TERN_1.4",
+        "tern_set_caller": "TERN_1.4",
     }
     assert exported == {f"{name}@@{added.get(name, 'TERN_1')}" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))

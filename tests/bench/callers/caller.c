@@ -18,8 +18,8 @@ static int64_t now_ns(void) {
 
 static int succeeds(int32_t status) {
     if (status >= 0) return status == TERN_OK;
-    fprintf(stderr, "%s\n", tern_last_error());
-    exit(1);
+    (void)fputs(tern_last_error(), stderr);
+    _Exit(1);
 }
 
 int main(int argc, char** argv) {

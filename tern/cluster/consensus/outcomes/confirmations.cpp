@@ -26,19 +26,20 @@ void Confirmations::on_marks(const MemberMarks& message) {
 
 int Confirmations::poll() {
     if (!replica_.reports.are_complete()) return 0;
-    const int work = tell_services() + send_own();
-    pass_on_confirmation();
+    int work = tell_services() + send_own();
+    work += pass_on_confirmation();
     watch_progress();
     return work;
 }
 
 /// A diverged member has no vote, but may be the only one to know that another's outcomes have
 /// been confirmed. That one must win the verdict.
-void Confirmations::pass_on_confirmation() {
-    if (replica_.reports.vote().has_diverged == 0 || replica_.now_ns() < pass_on_ns_) return;
+int Confirmations::pass_on_confirmation() {
+    if (replica_.reports.vote().has_diverged == 0 || replica_.now_ns() < pass_on_ns_) return 0;
     announce();
     pass_on_ns_ = replica_.now_ns() + (replica_.ctx.leader_heartbeat_interval_ns / 8);
     replica_.platform.clock.wake_by(pass_on_ns_);
+    return 1;
 }
 
 int Confirmations::tell_services() {

@@ -45,7 +45,7 @@ class Confirmations {
 
     int tell_services();
     int send_own();
-    void pass_on_confirmation();
+    int pass_on_confirmation();
     void watch_progress();
 
     ReplicaState& replica_;
