@@ -56,7 +56,7 @@ class ClientBells {
     std::mutex mutex_;  // It guards the rest.
     std::set<ImageKey> images_;
     std::map<int, Subscriptions> waiters_;
-    std::map<std::pair<MappedLog*, int>, int> counts_;  // of the images with that log and bell
+    std::map<std::pair<MappedLog*, int>, int> counts_;  // It counts images by log and bell.
 };
 
 }  // namespace tern::client

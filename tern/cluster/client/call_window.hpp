@@ -126,7 +126,7 @@ class CallWindow {
     std::array<std::byte, CallEnvelope::kLength> request_{};
     bool is_request_sent_ = false;  // the probe or the registration
 
-    RequestTiming timing_;  // of the first call
+    RequestTiming timing_;  // It belongs to the oldest unfinished call.
     ClusterStamp stamp_;
     std::int64_t key_timeout_ms_ = 0;
     CallId asked_again_for_ = 0;

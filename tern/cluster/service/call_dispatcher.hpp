@@ -84,7 +84,7 @@ class CallDispatcher {
     /// Sends a response, or a shorter one that says that the reply is too long for the client.
     void send(ClientSession& receiver, ConstBytes response);
 
-    /// The current call's client is told where its time has gone, if it has asked for that.
+    /// Makes the current call's outcome come with its timing, if the client has asked for that.
     void begin_timing();
     [[nodiscard]] bool wants_timing() const noexcept { return timing_.has_value(); }
     void set_timing(std::int64_t queue_ns, std::int64_t run_ns) noexcept {
