@@ -424,6 +424,9 @@
     X(auto_stop_ends_other_sessions, "archive", "one session's end stops another's recording")     \
     X(full_disk_stops_changed_member, "cluster", "a new membership on a full disk stops it")       \
     X(stale_users_kept, "cluster", "a users file that cannot be read keeps removed users")         \
+    X(known_backup_outrun, "cluster", "members delete the log that a stopped backup needs")        \
+    X(erasure_keeps_replies, "cluster", "stored replies outlast an erasure")                       \
+    X(bucket_history_unchecked, "cluster", "a bucket takes the log of another cluster")            \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {
