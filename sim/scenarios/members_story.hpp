@@ -16,7 +16,8 @@ namespace tern::sim {
 inline constexpr std::int64_t kStoryPatienceNs = 60 * kNanosPerSecond;
 
 /// Expects a run without violations for seeds 1 to `seeds`, or those that the environment names
-/// (docs/simulator.md). 0 stands for the usual three, of which `./dev test` runs the first.
+/// (docs/contributing/simulator.md). 0 stands for the usual three, of which `./dev test` runs the
+/// first.
 void expect_to_work(void (*story)(Run& run), std::uint64_t seeds = 0);
 
 inline Run& in_fair_weather(Run& run) {

@@ -2,7 +2,7 @@
 // A scenario: a function that makes a world, lets it run for the run's duration with faults in it,
 // and tells violations. To add one: the function in a file of its own, a line in scenario.cpp.
 //
-// docs/simulator.md shows how.
+// docs/contributing/simulator.md shows how.
 
 #include <cstdint>
 #include <span>

@@ -16,7 +16,8 @@
 // true, context.on_end has been called, and close() is left to do. Whoever else fails makes the
 // node end too, and failure() says why.
 //
-// Closing (CST-13.5, docs/shutdown.md), every step tried whatever became of the one before:
+// Closing (CST-13.5, docs/contributing/shutdown.md), every step tried whatever became of the one
+// before:
 //   1. module and container stop at the end of their duty cycles, a service that waits in a
 //      callback after cluster::kCallbackTimeoutNs: neither can see the other go;
 //      module: log publication, replays and log recording stopped by request (quiesce)

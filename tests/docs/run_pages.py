@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the commands of the manual as they stand there, and follows its links: README.md and docs/*.md.
+"""Runs the commands of the manual as they stand there, and follows its links.
+
+The manual is README.md and the pages under docs/, except for the protocol reference.
 
     python3 tests/docs/run_pages.py build/debug/bin [--print] [PAGE...]
     python3 tests/docs/run_pages.py --as-reader PAGE...
@@ -301,8 +303,9 @@ def main() -> int:
     programs = pathlib.Path(sys.argv[1]).resolve()
     prints = "--print" in sys.argv
     pages = [pathlib.Path(name) for name in sys.argv[2:] if name != "--print"]
+    manual = {page for page in (ROOT / "docs").rglob("*.md") if page.parent.name != "protocol"}
     # bindings/python/check runs the tutorial, which needs the Python packages.
-    manual = set((ROOT / "docs").glob("*.md")) - {ROOT / "docs/tutorial.md"}
+    manual.remove(ROOT / "docs/tutorial.md")
     pages = pages or [ROOT / "README.md", *sorted(manual)]
     if subprocess.run([*ON_OWN_MACHINE, "true"], check=False, capture_output=True).returncode != 0:
         print("skipped: this takes the rights of root, for a network of its own")

@@ -1,5 +1,5 @@
-// What all long-running commands have in common: each honours the settings that docs/settings.md
-// assigns to it, and waits for its own host name to resolve.
+// What all long-running commands have in common: each honours the settings that
+// docs/reference/settings.md assigns to it, and waits for its own host name to resolve.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -32,7 +32,7 @@ using ::testing::HasSubstr;
 
 struct Launcher {
     std::vector<std::string> command;
-    std::set<std::string_view> parts;  ///< as the table in docs/settings.md names them
+    std::set<std::string_view> parts;  ///< as the table in docs/reference/settings.md names them
     std::string started;               ///< part of the line that it prints once it runs
 };
 

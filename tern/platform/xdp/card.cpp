@@ -76,7 +76,7 @@ std::expected<std::unique_ptr<Card>, std::string> Card::open(const std::string& 
     auto filter = PortFilter::open(card->interface_index_, card->mtu_);
     if (!filter) return std::unexpected(std::move(filter.error()));
     card->filter_ = std::move(*filter);
-    // On a veth pair the generic hook has the lower latency (docs/decisions.md, 55).
+    // On a veth pair the generic hook has the lower latency (docs/contributing/decisions.md, 55).
     const std::uint32_t queues = facts.queues();
     const auto hook = card->attach(queues == 1 && driver == "veth" ? PortFilter::Hook::generic
                                                                    : PortFilter::Hook::in_driver);

@@ -200,7 +200,7 @@ tern settings heartbeat                                                        #
 - **Invalid values.** If Tern replaces a value, it logs a warning with the value that it uses instead. If no safe
   replacement exists, it exits with code 2. That includes every unreadable `tern.cluster.*` setting, and a data directory that
   does not exist and contains quotes, a comment or a shell variable.
-- **Defaults.** A member that is started with `--data` has [other defaults](cluster.md#defaults-with---data): it takes
+- **Defaults.** A member that is started with `--data` has [other defaults](../cluster.md#defaults-with---data): it takes
   snapshots, and **deletes old snapshots and log**.
 - **Unknown names.** An unknown `aeron.*` setting or channel parameter logs a warning, and an unknown `tern.*` setting prevents startup.
 - **Aeron's bundled property files**, such as `low-latency.properties`, can be given by name. A real file of that name takes precedence.

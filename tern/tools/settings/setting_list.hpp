@@ -1,5 +1,5 @@
 #pragma once
-// Every setting that there is, as `tern settings` and docs/settings.md show it.
+// Every setting that there is, as `tern settings` and docs/reference/settings.md show it.
 //
 // Nobody keeps this list: names, types and defaults are those that the components ask for when they
 // are given no settings at all. What a setting means is in setting_meanings.cpp; a test fails where
@@ -44,7 +44,7 @@ struct SettingGroup {
 /// In the order in which people read them.
 [[nodiscard]] std::span<const SettingGroup> setting_groups();
 
-/// docs/settings.md, whole.
+/// docs/reference/settings.md, whole.
 [[nodiscard]] std::string settings_page(const platform::Platform& platform);
 /// For people, one after the other: those whose name contains `part_of_name`.
 [[nodiscard]] std::string settings_text(const platform::Platform& platform,

@@ -32,11 +32,11 @@ TEST(Settings, each_has_a_meaning_and_each_meaning_a_setting) {
 }
 
 TEST(Settings, the_manual_has_what_the_code_has) {
-    std::ifstream file(TERN_SOURCE_DIR "/docs/settings.md");
+    std::ifstream file(TERN_SOURCE_DIR "/docs/reference/settings.md");
     std::stringstream page;
     page << file.rdbuf();
     EXPECT_TRUE(page.str() == settings_page(platform::posix::make_platform()))
-        << "regenerate the page: build/debug/bin/tern settings --markdown > docs/settings.md";
+        << "regenerate the page: tern settings --markdown > docs/reference/settings.md";
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
-// The description of each setting, in one or two sentences, as `tern settings` and docs/settings.md
-// show it. Add every new setting here; setting_list_test.cpp reports those that are missing.
+// The description of each setting, in one or two sentences, as `tern settings` and
+// docs/reference/settings.md show it. Add every new setting here; setting_list_test.cpp reports
+// those that are missing.
 
 #include <array>
 

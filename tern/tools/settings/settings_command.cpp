@@ -32,7 +32,7 @@ constexpr std::string_view kSettingsHelp =
     "Examples:\n"
     "  tern settings                      # list all settings\n"
     "  tern settings heartbeat            # list settings whose name contains \"heartbeat\"\n"
-    "  tern settings --markdown           # generate docs/settings.md\n"
+    "  tern settings --markdown           # generate docs/reference/settings.md\n"
     "  tern settings --json | jq -r '.[].name'\n\n"
     "Exit codes: 0 success, 1 no setting matches, 2 invalid command line.";
 
@@ -47,7 +47,7 @@ void add_settings_command(Command& tern) {
                     "List only settings whose name contains this text")
         .may_be_empty();
     command.add_flag("--json", options->json, "Print a JSON array");
-    command.add_flag("--markdown", options->markdown, "Print the manual page docs/settings.md")
+    command.add_flag("--markdown", options->markdown, "Print docs/reference/settings.md")
         .excludes("--json")
         .excludes("NAME");
     command.footer(std::string(kSettingsHelp));
