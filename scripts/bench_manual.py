@@ -1,4 +1,4 @@
-"""Regenerates the tables and the chart of docs/performance.md. Run it as root on an idle machine.
+"""Regenerates the tables and the chart of the manual. Run it as root on an idle machine.
 
 Each section is written as soon as it is measured. A section that fails keeps its earlier text.
 """
@@ -21,7 +21,7 @@ from pathlib import Path
 import bench_tables as tables
 from bench_common import PEERS, ROOT, find_tern, output_of
 
-PAGE = ROOT / "docs/performance.md"
+PAGES = [ROOT / "docs/performance.md", ROOT / "docs/reference/benchmarks.md"]
 CHART = "images/latency-by-load.svg"
 SECTION_TIMEOUT_S = 3600
 
@@ -34,7 +34,7 @@ class Section:
     table: Callable[[str], tables.Table] | None  # None draws the chart.
 
 
-# Several benchmarks measure the same quantity. The page shows it in only one table.
+# Several benchmarks measure the same quantity. The manual shows it in only one table.
 SECTIONS = {
     "sustained": Section(
         "cluster --only=sustained --column='calls single' --json",
@@ -167,6 +167,16 @@ def run_bench(tern: str, name: str, *options: str) -> str:
     return output_of(*program, *options, timeout=SECTION_TIMEOUT_S)
 
 
+def pages_of_sections(pages: list[Path]) -> dict[str, Path]:
+    """Maps each section that one of the pages has to that page."""
+    return {
+        name: page
+        for name in SECTIONS
+        for page in pages
+        if f"<!--bench:{name}-->" in page.read_text()
+    }
+
+
 def split_page(page: Path, name: str) -> tuple[str, str]:
     """Returns the text before and after a section's figures, including the markers."""
     before, begin, rest = page.read_text().partition(f"<!--bench:{name}-->\n")
@@ -205,22 +215,23 @@ def main() -> int:
     parser = argparse.ArgumentParser("./dev bench manual", description=__doc__)
     parser.add_argument("sections", nargs="*", metavar="SECTION", help=" ".join(SECTIONS))
     parser.add_argument("--tern", type=Path, help="the program (default: a release build)")
-    parser.add_argument("--page", type=Path, default=PAGE, help="rewrite this copy of the page")
+    parser.add_argument("--page", type=Path, help="rewrite this copy of one of the pages")
     parser.add_argument("--python", help="a Python that has tern_cluster, for the store's table")
     parser.add_argument("--tiny", action="store_true", help="only test that the sections run")
     arguments = parser.parse_intermixed_args()
-    if not set(arguments.sections) <= set(SECTIONS):
-        parser.error("the sections are: " + " ".join(SECTIONS))
-    if arguments.tiny and arguments.page.resolve().parent == PAGE.parent:
+    pages = pages_of_sections([arguments.page] if arguments.page else PAGES)
+    if not set(arguments.sections) <= set(pages):
+        parser.error("the sections are: " + " ".join(pages))
+    if arguments.tiny and any(ROOT / "docs" in page.resolve().parents for page in pages.values()):
         parser.error("--tiny gives meaningless figures, so --page must name a copy outside docs/")
     if "TERN_AERON_VERSION" not in os.environ:
         parser.error("run this through ./dev, which provides Aeron's jar")
     tern = find_tern(arguments.tern)
     failed = []
-    for name in arguments.sections or SECTIONS:
+    for name in arguments.sections or pages:
         begin = time.monotonic()
         try:
-            regenerate(name, tern, arguments.page, arguments.tiny, arguments.python)
+            regenerate(name, tern, pages[name], arguments.tiny, arguments.python)
             print(f"== {name}: written after {time.monotonic() - begin:.0f} s", flush=True)
         except (OSError, ValueError, LookupError, subprocess.SubprocessError) as error:
             print(f"== {name}: FAILED: {error}", flush=True)

@@ -521,7 +521,7 @@ TEST(ACatalogRecord, WithTwoFlippedBitsAndAWrongStartTimeIsReplaced) {
 TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
     expect_to_depend_on(Fault::foreign_archive_accepted, [](sim::Run& run) {
         Trio trio(run);
-        // Start times that differ in only one or two bits count as damage (docs/limits.md).
+        // Start times that differ in only one or two bits count as damage (CON-30.1).
         trio.pass(2730 * kNanosPerMilli);
         trio.end_all(run);
         // The same machine has been a cluster of its own.

@@ -1,6 +1,6 @@
 #pragma once
 // Takes blocks for a file ahead of its writer, in few large pieces: ext4 finds a piece of 8 MiB
-// cheaper than the blocks of each write (docs/performance.md, "record"). XFS does it by itself.
+// cheaper than the blocks of each write (docs/reference/benchmarks.md). XFS does it by itself.
 //
 // Only for a file that was made as long as it will be, like a segment of a recording, and is
 // written from front to back. What is read, and the file's length, do not change. Where blocks

@@ -1,6 +1,6 @@
 #pragma once
 // The pages of a file in this process's memory, for who reads or writes it a few bytes at a time:
-// without a system call for each (docs/performance.md, "record to live replay").
+// without a system call for each (docs/reference/benchmarks.md, "record to live replay").
 //
 // A window of the file is mapped once several short accesses have followed each other. Whatever
 // goes through it is the same file that system calls see, and as durable. Where the window cannot
