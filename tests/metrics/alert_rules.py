@@ -73,7 +73,7 @@ def divergence(member: int, summary: str) -> dict[str, object]:
     selector = ",".join(f'{name}="{value}"' for name, value in labels.items())
     values = {"comparison": 2, "comparison_position_bytes": 2**40, "differing_member": member}
     description = (
-        "The services may have diverged, or may write equal states differently (docs/cluster.md)."
+        "The services may have diverged, or may write equal states differently (docs/outcomes.md)."
     )
     alert = {
         "exp_labels": {**labels, "severity": "critical"},

@@ -80,7 +80,7 @@ groups:
         Cluster {{ $labels.cluster_id }}:
         {{ if lt $value 0.0 }}the snapshots at position {{ $position }} differ, and no quorum agrees
         {{- else }}the snapshot of member {{ $value }} at position {{ $position }} differs{{ end }}
-      description: "The services may have diverged, or may write equal states differently (docs/cluster.md)."
+      description: "The services may have diverged, or may write equal states differently (docs/outcomes.md)."
   - alert: AeronMemberImpaired
     expr: aeron_cluster_impairments % 64 > 0
     for: 30s
