@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "tern/base/version.hpp"
-#include "tern/cluster/service/service_metrics.hpp"
+#include "tern/cluster/service/service_counters.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/observe/counter_names.hpp"
@@ -37,6 +37,9 @@ constexpr Metric kUncommitted{"aeron_cluster_uncommitted_bytes", MetricType::gau
 constexpr Metric kLatency{
     "aeron_cluster_command_latency_seconds", MetricType::histogram,
     "Time from the leader's receipt of a command until its service has applied it"};
+constexpr Metric kQueryLatency{
+    "aeron_cluster_query_latency_seconds", MetricType::histogram,
+    "Time from when this member may answer a query until it has done so"};
 constexpr Metric kHandlerLatency{"aeron_cluster_handler_run_seconds", MetricType::histogram,
                                  "Time for which a named command or query has run"};
 constexpr Metric kOther{"aeron_other_value", MetricType::unknown,
@@ -76,8 +79,20 @@ struct Ends {
         receiver;
 };
 
-/// A cluster, a service, and a handler or nothing.
-using LatencySource = std::tuple<std::int32_t, std::int32_t, std::string>;
+/// The two types of counter that make up a histogram.
+struct LatencyCounters {
+    std::int32_t bucket_type_id;
+    std::int32_t sum_type_id;
+    const Metric* metric;
+};
+constexpr auto kLatencyCounters = std::to_array<LatencyCounters>({
+    {cluster::kLatencyBucketTypeId, cluster::kLatencySumTypeId, &kLatency},
+    {cluster::kQueryLatencyBucketTypeId, cluster::kQueryLatencySumTypeId, &kQueryLatency},
+    {cluster::kHandlerLatencyBucketTypeId, cluster::kHandlerLatencySumTypeId, &kHandlerLatency},
+});
+
+/// A row of kLatencyCounters, a cluster, a service, and a handler or nothing.
+using LatencySource = std::tuple<const LatencyCounters*, std::int32_t, std::int32_t, std::string>;
 
 class CounterMetrics {
   public:
@@ -106,11 +121,10 @@ class CounterMetrics {
         if (counter.type_id == kSystem) return add_system(counter);
         if (has_no_metric(counter.type_id)) return true;
         if (counter.type_id == kClusterSession) return add_session(counter);
-        if (counter.type_id == cluster::kLatencyBucketTypeId ||
-            counter.type_id == cluster::kLatencySumTypeId ||
-            counter.type_id == cluster::kHandlerLatencyBucketTypeId ||
-            counter.type_id == cluster::kHandlerLatencySumTypeId)
-            return add_latency(counter);
+        for (const LatencyCounters& kind : kLatencyCounters) {
+            if (counter.type_id == kind.bucket_type_id || counter.type_id == kind.sum_type_id)
+                return add_latency(kind, counter);
+        }
         if (counter.type_id == kClientHeartbeat) add_client_info(counter);
         if (counter.type_id == kConsensusModuleState) sessions_[int_at<std::int32_t>(counter, 0)];
         for (const CounterMetric& metric : metrics_of_type(counter.type_id)) {
@@ -148,25 +162,18 @@ class CounterMetrics {
         return true;
     }
 
-    bool add_latency(const CounterSample& counter) {
-        auto& latency = latencies_[{int_at<std::int32_t>(counter, 0),
-                                    int_at<std::int32_t>(counter, sizeof(std::int32_t)),
-                                    std::string(word_after(counter.label, "handler="))}];
-        const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(counter.value, 0));
-        const auto bucket = number<std::size_t>(word_after(counter.label, "bucket="));
-        if (counter.type_id == cluster::kLatencySumTypeId ||
-            counter.type_id == cluster::kHandlerLatencySumTypeId) {
-            latency.sum_us = value;
-        } else if (bucket && *bucket < latency.buckets.size()) {
-            latency.buckets.at(*bucket) = value;
-        }
+    bool add_latency(const LatencyCounters& kind, const CounterSample& counter) {
+        add_latency_counter(latencies_[{&kind, int_at<std::int32_t>(counter, 0),
+                                        int_at<std::int32_t>(counter, sizeof(std::int32_t)),
+                                        std::string(word_after(counter.label, "handler="))}],
+                            counter);
         return true;
     }
 
     void add_histogram(const LatencySource& source, const cluster::CommandLatency& latency) {
         const auto& bounds = cluster::CommandLatency::kBoundsMs;
-        const auto& [cluster_id, service_id, handler] = source;
-        const Metric& metric = handler.empty() ? kLatency : kHandlerLatency;
+        const auto& [kind, cluster_id, service_id, handler] = source;
+        const Metric& metric = *kind->metric;
         Labels labels{{"cluster_id", decimal(cluster_id)}, {"service_id", decimal(service_id)}};
         if (!handler.empty()) labels.push_back({"handler", handler});
         std::uint64_t count = 0;
@@ -458,6 +465,16 @@ std::string_view word_after(std::string_view label, std::string_view name, std::
     if (at == std::string_view::npos) return {};
     label.remove_prefix(at + name.size());
     return label.substr(0, label.find(end));
+}
+
+void add_latency_counter(cluster::CommandLatency& latency, const CounterSample& counter) {
+    const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(counter.value, 0));
+    const auto bucket = number<std::size_t>(word_after(counter.label, " bucket="));
+    if (!bucket) {
+        latency.sum_us = value;
+    } else if (*bucket < latency.buckets.size()) {
+        latency.buckets.at(*bucket) = value;
+    }
 }
 
 std::string channel_label(std::string_view channel) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/cluster/service/service_metrics.hpp"
 #include "tern/memory/counters.hpp"
 #include "tern/observe/counter_samples.hpp"
 #include "tern/observe/custom_names.hpp"
@@ -30,6 +31,9 @@ void add_counters(MetricSet& metrics, std::span<const CounterSample> counters, s
 /// What stands in a label behind `name`, up to `end`.
 [[nodiscard]] std::string_view word_after(std::string_view label, std::string_view name,
                                           std::string_view end = " ");
+
+/// Copies a bucket of a histogram, or its sum, from the counter that shows it.
+void add_latency_counter(cluster::CommandLatency& latency, const CounterSample& counter);
 
 /// A channel as a label: what says where it is, without what changes with each start (OBS-5.3).
 [[nodiscard]] std::string channel_label(std::string_view channel);

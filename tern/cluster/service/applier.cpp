@@ -7,6 +7,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/base/resource_failure.hpp"
 #include "tern/cluster/batch_entry.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/change_flow.hpp"
 #include "tern/cluster/service/refusal.hpp"
@@ -26,6 +27,13 @@ Message decode_logged(ConstBytes bytes) {
     const auto decoded = wire::decode<Message>(bytes);
     if (decoded) return *decoded;
     throw MalformedEntry(fmt::format("malformed log message: {}", to_string(decoded.error())));
+}
+
+/// Clients also send probes and registrations, which the service never sees.
+bool is_client_command(ConstBytes payload) {
+    const auto envelope = CallEnvelope::read(payload);
+    return !envelope || envelope->kind == CallEnvelope::Kind::command ||
+           envelope->kind == CallEnvelope::Kind::extended;
 }
 
 class UndoneCommand : public Error {
@@ -209,7 +217,8 @@ void Applier::on_message(const message::SessionMessageHeader& from, ConstBytes p
                          const client::Header& header, std::int64_t position) {
     log_position_ = position == kNullPosition ? header.position() : position;
     cluster_time_ = from.timestamp;
-    if (turn_.commands++ == 0) turn_.first_timestamp = from.timestamp;
+    if (from.cluster_session_id >= 0 && is_client_command(payload) && turn_.commands++ == 0)
+        turn_.first_timestamp = from.timestamp;
     ClientSession* const speaker = find_speaker(from.cluster_session_id);
     constexpr std::string_view kSession = "session";  // avoids a strlen for every message
     const auto subject = from.cluster_session_id >= 0 ? kSession : std::string_view();

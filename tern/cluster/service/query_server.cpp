@@ -19,8 +19,14 @@ constexpr int kQueriesPerPoll = 4096;
 
 QueryServer::QueryServer(client::Aeron& aeron, platform::Clock& clock,
                          const ServiceInterfaces& service, CallbackWatch& watch,
-                         const ReadStreamNotice& stream, memory::WrittenPublications* written)
-    : aeron_(aeron), clock_(clock), service_(service), watch_(watch), written_(written) {
+                         CommandLatency& latency, const ReadStreamNotice& stream,
+                         memory::WrittenPublications* written)
+    : aeron_(aeron),
+      clock_(clock),
+      service_(service),
+      watch_(watch),
+      latency_(latency),
+      written_(written) {
     subscription_.begin(aeron,
                         aeron.async_add_subscription(
                             fmt::format("{}|session-id={}", kReadStreamChannel, stream.session_id),
@@ -135,6 +141,8 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     }
     result.id = request->query_id;
     result.timing = {applied_position_, begin_ns - arrival_ns, now_ns_ - begin_ns};
+    if (query.kind == QueryKind::service || query.kind == QueryKind::store)
+        latency_.add((now_ns_ - arrival_ns) / kNanosPerMicro, 1);
     if (service_.tables != nullptr) result.stamp = service_.tables->stamp();
     const ConstBytes response =
         encode_into(response_, ReadResponse::of(reader.correlation_id, result));

@@ -15,6 +15,7 @@
 #include "tern/cluster/service/callback_watch.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/read_stream.hpp"
+#include "tern/cluster/service/service_metrics.hpp"
 #include "tern/memory/written_publications.hpp"
 
 namespace tern::cluster {
@@ -25,7 +26,7 @@ class QueryServer {
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{32} << 20;
 
     QueryServer(client::Aeron& aeron, platform::Clock& clock, const ServiceInterfaces& service,
-                CallbackWatch& watch, const ReadStreamNotice& stream,
+                CallbackWatch& watch, CommandLatency& latency, const ReadStreamNotice& stream,
                 memory::WrittenPublications* written);
 
     /// Call it between log entries. While the log is busy, queries get at most half of the time.
@@ -71,6 +72,7 @@ class QueryServer {
     platform::Clock& clock_;
     const ServiceInterfaces& service_;
     CallbackWatch& watch_;
+    CommandLatency& latency_;
     memory::WrittenPublications* written_;  // may be null
     client::AsyncResource<client::Subscription> subscription_;
     client::ControlledFragmentAssembler<> assembler_{

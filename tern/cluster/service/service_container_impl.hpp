@@ -336,6 +336,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     ServiceCounters service_counters_{context_.cluster_id, context_.service_id};
     std::int64_t service_counters_due_ns_ = INT64_MIN;
     CommandLatency latency_;
+    CommandLatency query_latency_;
 
     // Outcomes.
     OutcomeProgress reported_;

@@ -2,13 +2,15 @@
 
 #include <fmt/format.h>
 
+#include "tern/cluster/service/service_store.hpp"
 #include "tern/cluster/service/service_tables.hpp"
+#include "tern/cluster/store/working_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 
 namespace tern::cluster {
 
 void ServiceCounters::update(client::Aeron& aeron, const ServiceInterfaces& service,
-                             const CommandLatency& latency) {
+                             const CommandLatency& commands, const CommandLatency& queries) {
     auto previous = std::exchange(counters_, {});
     const auto set = [&](std::int32_t type_id, const std::string& label, auto value) {
         counters_.insert(previous.extract(label));
@@ -43,12 +45,19 @@ void ServiceCounters::update(client::Aeron& aeron, const ServiceInterfaces& serv
                 counts.latency.sum_us);
         }
     }
-    if (latency.buckets != CommandLatency{}.buckets) {
-        for (std::size_t i = 0; i < latency.buckets.size(); ++i)
+    if (commands.buckets != CommandLatency{}.buckets) {
+        for (std::size_t i = 0; i < commands.buckets.size(); ++i)
             set(kLatencyBucketTypeId, fmt::format("Commands by latency: bucket={}", i),
-                latency.buckets.at(i));
-        set(kLatencySumTypeId, "Sum of command latencies in us", latency.sum_us);
+                commands.buckets.at(i));
+        set(kLatencySumTypeId, "Sum of command latencies in us", commands.sum_us);
     }
+    if (queries.buckets != CommandLatency{}.buckets) {
+        for (std::size_t i = 0; i < queries.buckets.size(); ++i)
+            set(kQueryLatencyBucketTypeId, fmt::format("Queries by latency: bucket={}", i),
+                queries.buckets.at(i));
+        set(kQueryLatencySumTypeId, "Sum of query latencies in us", queries.sum_us);
+    }
+    if (service.store) set(kStoreBytesTypeId, "Bytes of the store", service.store->file().size());
     if (auto* const tables = service.tables) {
         set(kKeyCountTypeId, "Idempotency keys", tables->keys().size());
         set(kKeyBytesTypeId, "Bytes of idempotency keys", tables->keys().bytes());

@@ -18,6 +18,9 @@ inline constexpr std::int32_t kEventLagTypeId = 284;
 /// The unacknowledged events, as a percentage of EventOptions::max_bytes.
 inline constexpr std::int32_t kEventBacklogTypeId = 285;
 
+inline constexpr std::int32_t kStoreBytesTypeId = 264;
+inline constexpr std::int32_t kQueryLatencySumTypeId = 265;
+inline constexpr std::int32_t kQueryLatencyBucketTypeId = 266;
 inline constexpr std::int32_t kKeyCountTypeId = 274;
 inline constexpr std::int32_t kKeyBytesTypeId = 275;
 inline constexpr std::int32_t kClientCountTypeId = 276;
@@ -31,7 +34,7 @@ class ServiceCounters {
 
     /// A new counter gets its value in a later call. Throws Error if the driver has refused one.
     void update(client::Aeron& aeron, const ServiceInterfaces& service,
-                const CommandLatency& latency);
+                const CommandLatency& commands, const CommandLatency& queries);
     void close() noexcept { counters_.clear(); }
 
   private:

@@ -46,11 +46,11 @@ void ServiceContainer::Impl::run_query(FunctionRef<void()> query) {
 void ServiceContainer::Impl::tick_reads() {
     constexpr std::int64_t kServiceCountersIntervalNs = 250 * kNanosPerMilli;
     if (const auto stream = std::exchange(requests_.read_stream, std::nullopt))
-        queries_.emplace(*aeron_, platform_.clock, interfaces_, watch_, *stream,
+        queries_.emplace(*aeron_, platform_.clock, interfaces_, watch_, query_latency_, *stream,
                          context_.written_publications.get());
     if (last_tick_ns_ < service_counters_due_ns_) return;
     service_counters_due_ns_ = last_tick_ns_ + kServiceCountersIntervalNs;
-    service_counters_.update(*aeron_, interfaces_, latency_);
+    service_counters_.update(*aeron_, interfaces_, latency_, query_latency_);
 }
 
 }  // namespace tern::cluster
