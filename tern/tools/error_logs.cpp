@@ -6,6 +6,7 @@
 #include "tern/memory/archive_mark_file.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/cnc_file.hpp"
+#include "tern/tools/saved_errors.hpp"
 
 namespace tern::tools {
 namespace {
@@ -72,6 +73,7 @@ std::vector<ErrorLogFile> find_error_logs(platform::Storage& storage, const std:
                         path, memory::kCncFileName, memory::kArchiveMarkFileName,
                         memory::kClusterMarkFileName));
     }
+    for (ErrorLogFile& log : saved_error_logs(storage, logs)) logs.push_back(std::move(log));
     return logs;
 }
 

@@ -19,8 +19,8 @@ struct ErrorLogFile {
     ConstBytes bytes;
 };
 
-/// All logs of a directory, or that of a file, by its name. Throws Error that says what was looked
-/// for when there is none, or when a file cannot be understood.
+/// All logs of a directory, including those of earlier runs, or that of a file, by its name. Throws
+/// Error that says what was looked for when there is none, or when a file cannot be understood.
 [[nodiscard]] std::vector<ErrorLogFile> find_error_logs(platform::Storage& storage,
                                                         const std::string& path);
 

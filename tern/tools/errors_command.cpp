@@ -87,7 +87,9 @@ void run(const ErrorsOptions& options) {
 }
 
 constexpr std::string_view kErrorsHelp =
-    "Lists each distinct error with its count and the times of its first and last occurrence.\n\n"
+    "Lists each distinct error with its count and the times of its first and last occurrence.\n"
+    "For a directory, it also lists the errors that were saved at each component's last ten\n"
+    "restarts after an error.\n\n"
     "Examples:\n"
     "  tern errors\n"
     "  tern errors /var/lib/tern --watch 5\n"
