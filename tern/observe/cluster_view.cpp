@@ -14,28 +14,33 @@ namespace {
 using cluster::MemberStatus;
 using cluster::OutcomeCondition;
 
-/// How many of the voters are in each condition.
-struct VoterCount {
-    int replied = 0;
-    int following = 0;
-    int ready = 0;
-    int full = 0;
-};
+int quorum_among(int voters) {
+    return static_cast<int>(cluster::quorum_threshold(static_cast<std::size_t>(voters)));
+}
 
-VoterCount count_voters(const cluster::ClusterMembers& members,
-                        const std::vector<MemberStatus>& statuses,
-                        std::optional<std::int32_t> leader_id) {
-    VoterCount count;
-    for (const auto& member : members) {
+ClusterEvidence evidence_in(const std::vector<MemberStatus>& statuses, const MemberStatus& best,
+                            std::optional<std::int32_t> leader_id) {
+    ClusterEvidence evidence{.verdict = best.outage, .voters = best.figures.voter_count};
+    int full = 0;
+    for (const auto& member : best.members) {
         const auto status = std::ranges::find(
             statuses, member.id, [](const MemberStatus& each) { return each.figures.member_id; });
         if (member.is_learner || status == statuses.end()) continue;
-        ++count.replied;
-        if (member_condition(*status, leader_id) == "up") ++count.following;
-        if (member.id == leader_id || can_take_over(*status, leader_id)) ++count.ready;
-        if ((status->impairments & cluster::impairment::kDiskFull) != 0) ++count.full;
+        ++evidence.running;
+        if (member_condition(*status, leader_id) == "up") ++evidence.following;
+        if (member.id == leader_id || can_take_over(*status, leader_id)) ++evidence.ready;
+        if ((status->impairments & cluster::impairment::kDiskFull) != 0) ++full;
     }
-    return count;
+    evidence.facts = {
+        .has_leader = leader_id.has_value(),
+        .state = static_cast<cluster::ModuleState>(best.figures.state),
+        .impairments = best.impairments,
+        .lacks_space = (best.impairments & cluster::impairment::kDiskFull) != 0 ||
+                       evidence.voters - full < quorum_among(evidence.voters),
+        .has_other_outcomes = best.outcomes == std::to_underlying(OutcomeCondition::diverged),
+        .lacks_verdict = best.outcomes == std::to_underlying(OutcomeCondition::unconfirmed),
+        .is_service_stalled = !best.slow_callback.empty()};
+    return evidence;
 }
 
 }  // namespace
@@ -60,34 +65,29 @@ bool can_take_over(const MemberStatus& status, std::optional<std::int32_t> leade
                                          status.slow_callback.empty());
 }
 
+ClusterView view_from(const ClusterEvidence& evidence) {
+    ClusterView view{.quorum = quorum_among(evidence.voters)};
+    cluster::ServingFacts facts = evidence.facts;
+    // A leader with a verdict knows better who follows it, but that verdict may be seconds old.
+    facts.has_quorum = (evidence.verdict || !facts.has_leader ? evidence.running
+                                                              : evidence.following) >= view.quorum;
+    const bool is_led = facts.has_leader && facts.has_quorum;
+    view.outage = is_led ? evidence.verdict.value_or(cluster::kServing) : cluster::kServing;
+    if (view.outage == cluster::kServing) view.outage = cluster::find_outage(facts);
+    if (is_led) view.tolerated_failures = std::max(0, evidence.ready - view.quorum);
+    view.is_impaired = (facts.impairments & cluster::impairment::kOutages) != 0 ||
+                       facts.lacks_space || facts.has_other_outcomes || facts.lacks_verdict;
+    return view;
+}
+
 ClusterView view_of(const std::vector<MemberStatus>& statuses) {
     if (statuses.empty()) return {.outage = cluster::find_outage({.has_leader = false})};
     const MemberStatus& best = cluster::best_informed(statuses);
-    const auto& figures = best.figures;
-    ClusterView view{.quorum = static_cast<int>(
-                         cluster::quorum_threshold(static_cast<std::size_t>(figures.voter_count)))};
-    if (figures.leader_id == figures.member_id) view.leader_id = figures.member_id;
-    const VoterCount voters = count_voters(best.members, statuses, view.leader_id);
-    // A leader with a verdict knows better who follows it, but its reply may be seconds old.
-    const bool has_quorum =
-        (best.outage || !view.leader_id ? voters.replied : voters.following) >= view.quorum;
-    const cluster::ServingFacts facts{
-        .has_leader = view.leader_id.has_value(),
-        .has_quorum = has_quorum,
-        .state = static_cast<cluster::ModuleState>(figures.state),
-        .impairments = best.impairments,
-        .lacks_space = (best.impairments & cluster::impairment::kDiskFull) != 0 ||
-                       figures.voter_count - voters.full < view.quorum,
-        .has_other_outcomes = best.outcomes == std::to_underlying(OutcomeCondition::diverged),
-        .lacks_verdict = best.outcomes == std::to_underlying(OutcomeCondition::unconfirmed),
-        .is_service_stalled = !best.slow_callback.empty()};
-    const bool is_leader_believed = view.leader_id && has_quorum &&
-                                    best.outage.value_or(cluster::kServing) != cluster::kServing;
-    view.outage = is_leader_believed ? *best.outage : cluster::find_outage(facts);
-    if (view.leader_id && has_quorum)
-        view.tolerated_failures = std::max(0, voters.ready - view.quorum);
-    view.is_impaired = (best.impairments & cluster::impairment::kOutages) != 0 ||
-                       facts.lacks_space || facts.has_other_outcomes || facts.lacks_verdict;
+    const auto leader_id = best.figures.leader_id == best.figures.member_id
+                               ? std::optional(best.figures.member_id)
+                               : std::nullopt;
+    ClusterView view = view_from(evidence_in(statuses, best, leader_id));
+    view.leader_id = leader_id;
     return view;
 }
 

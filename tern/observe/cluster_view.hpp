@@ -25,6 +25,21 @@ struct ClusterView {
     bool is_impaired = false;
 };
 
+/// What a report has found out about a cluster, from its members' replies or from their files.
+struct ClusterEvidence {
+    /// The view determines `has_quorum` from the counts below.
+    cluster::ServingFacts facts{.has_leader = false};
+    /// The leader's own. A leader that runs Aeron has none.
+    std::optional<cluster::Outage> verdict{};
+    // These count voters, including the leader.
+    int voters = 0;
+    int running = 0;
+    int following = 0;
+    int ready = 0;  ///< to take over
+};
+
+/// It leaves `leader_id` empty.
+[[nodiscard]] ClusterView view_from(const ClusterEvidence& evidence);
 /// From the members' replies, of which there may be none.
 [[nodiscard]] ClusterView view_of(const std::vector<cluster::MemberStatus>& statuses);
 /// From the counters of a member. It is empty if that member runs Aeron or an earlier release.
