@@ -9,6 +9,7 @@
 
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/console/console_pages.hpp"
+#include "tern/tools/console/disk_trends.hpp"
 #include "tern/tools/console/findings.hpp"
 #include "tern/tools/console/node_documents.hpp"
 #include "tern/tools/console/peers.hpp"
@@ -70,6 +71,19 @@ TEST(NodeDocuments, OfADirectoryWithoutAnythingSaySo) {
     }
     EXPECT_EQ(documents.make("errors")->dump(), R"({"logs":[]})");
     EXPECT_FALSE(documents.make("../overview"));
+}
+
+TEST(DiskTrends, FollowTheFreeSpaceOfTheLastFiveMinutes) {
+    DiskTrends disks;
+    const auto left_at = [&](std::int64_t second, std::int64_t free_bytes) {
+        return disks.add("/data", second * 1'000'000'000, free_bytes);
+    };
+    EXPECT_EQ(left_at(0, 1000), std::nullopt);
+    EXPECT_EQ(left_at(100, 800), 400.0);
+    EXPECT_EQ(left_at(200, 800), 800.0);
+    EXPECT_EQ(left_at(350, 800), std::nullopt);
+    EXPECT_EQ(left_at(360, 900), std::nullopt) << "files were deleted";
+    EXPECT_EQ(disks.add("/other", 360'000'000'000, 1), std::nullopt);
 }
 
 TEST(ConsolePages, AreInTheProgram) {

@@ -131,7 +131,7 @@ std::optional<ordered_json> NodeDocuments::make(std::string_view name) const {
     if (name == "backlog") return of_drivers(backlog_document);
     if (name == "loss") return of_drivers(loss_document);
     if (name == "errors") return errors();
-    if (name == "archives") return archives();
+    if (name == "archives") return with_disks(archives());
     if (name == "members") return members_document(components(), platform_);
     if (name == "peers") return ordered_json::array();  // peers.hpp knows them
     return std::nullopt;
@@ -179,7 +179,23 @@ ordered_json NodeDocuments::overview() const {
         add_member_fields(component,
                           ownership.member_of(component["directory"].get<std::string>()));
     }
+    // The status document asks for this one every second, which keeps the trends current.
+    document["components"] = with_disks(std::move(document["components"]));
     return document;
+}
+
+ordered_json NodeDocuments::with_disks(ordered_json components) const {
+    for (ordered_json& component : components) {
+        if (component.value("component", "") == "MEDIA_DRIVER") continue;
+        const auto directory = component["directory"].get<std::string>();
+        attempt(component, [&] {
+            const std::int64_t free_bytes = platform_.storage.free_space(directory);
+            component["free_bytes"] = free_bytes;
+            component["seconds_until_full"] =
+                or_null(disks_.add(directory, platform_.clock.nano_time(), free_bytes));
+        });
+    }
+    return components;
 }
 
 ordered_json NodeDocuments::of_drivers(DriverDocument describe) const {
@@ -240,7 +256,6 @@ ordered_json NodeDocuments::archives() const {
             {"archive_id", id},
             {"alive", observe::life_of(*mark, platform_) == observe::Life::alive},
             {"timestamp_ms", platform_.clock.epoch_ms()},
-            {"free_bytes", platform_.storage.free_space(files.directory)},
             {"written_bytes", value_json(own, type::kArchiveRecorderTotalWriteBytes)},
             {"read_bytes", value_json(own, type::kArchiveReplayerTotalReadBytes)},
             {"control_sessions", value_json(own, type::kArchiveControlSessions)},

@@ -21,6 +21,7 @@
 #include "tern/observe/component_files.hpp"
 #include "tern/observe/driver_files.hpp"
 #include "tern/platform/platform.hpp"
+#include "tern/tools/console/disk_trends.hpp"
 #include "tern/tools/health/stall_watch.hpp"
 
 namespace tern::tools::console {
@@ -48,10 +49,13 @@ class NodeDocuments {
     [[nodiscard]] nlohmann::ordered_json of_drivers(DriverDocument describe) const;
     [[nodiscard]] nlohmann::ordered_json errors() const;
     [[nodiscard]] nlohmann::ordered_json archives() const;
+    /// Adds the free space, and how long it will last, to each entry of a list of components.
+    [[nodiscard]] nlohmann::ordered_json with_disks(nlohmann::ordered_json components) const;
 
     std::vector<std::string> directories_;
     platform::Platform platform_;
     mutable StallWatch stalls_;  // compares each overview with the one before
+    mutable DiskTrends disks_;
 };
 
 }  // namespace tern::tools::console
