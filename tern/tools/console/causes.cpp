@@ -72,6 +72,16 @@ void move_symptoms(std::vector<Finding>& findings, Cause& cause,
 void add_cluster_causes(std::vector<Cause>& causes, std::vector<Finding>& findings,
                         const AssessedCluster& cluster, bool names_cluster) {
     const std::string prefix = names_cluster ? fmt::format("cluster {}: ", cluster.cluster_id) : "";
+    for (const MemberReport& member : cluster.roster.removed) {
+        std::erase_if(findings, [&](const Finding& finding) {
+            return finding.member == MemberKey{cluster.cluster_id, member.member_id};
+        });
+        causes.push_back({false,
+                          capitalised(fmt::format("{}member {} has been removed from the cluster.",
+                                                  prefix, member.member_id)),
+                          "Start the console without its directories, and then delete them."});
+    }
+    if (cluster.roster.members.empty()) return;
     const std::size_t first = causes.size();
     for (const RosterEntry& member : cluster.roster.members) {
         if (cluster.roster.is_ambiguous || !is_at_fault(member, cluster)) continue;
@@ -91,8 +101,8 @@ void add_cluster_causes(std::vector<Cause>& causes, std::vector<Finding>& findin
         causes.push_back(std::move(cause));
     }
     if (causes.size() == first) {
-        if (cluster.verdict.availability == Availability::serving) return;
-        causes.push_back({true, cluster.verdict.headline});
+        if (cluster.summary.is_serving == true) return;
+        causes.push_back({true, cluster.summary.headline});
     }
     move_symptoms(findings, causes[first], [&](const Finding& finding) {
         return is_knock_on_effect(finding, cluster.cluster_id);

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "tern/tools/console/cluster_verdict.hpp"
+#include "tern/tools/console/cluster_summary.hpp"
 #include "tern/tools/console/findings.hpp"
 #include "tern/tools/console/roster.hpp"
 
@@ -18,7 +18,7 @@ namespace tern::tools::console {
 struct AssessedCluster {
     std::int32_t cluster_id = 0;
     Roster roster;
-    ClusterVerdict verdict;
+    ClusterSummary summary;
 };
 
 struct Cause {

@@ -8,10 +8,13 @@
 #include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/cluster/outage.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/service/service_counters.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/observe/counter_metrics.hpp"
 #include "tern/observe/life.hpp"
 #include "tern/tools/console/document_parts.hpp"
 #include "tern/tools/console/member_readings.hpp"
+#include "tern/tools/console/stored_members.hpp"
 #include "tern/tools/stat/lonely_ends.hpp"
 
 namespace tern::tools::console {
@@ -58,6 +61,19 @@ ordered_json links_json(const memory::ClusterMarkFile& mark, const DriverFiles& 
     return links;
 }
 
+ordered_json requests_json(const std::vector<CounterSample>& counters, std::int32_t cluster_id,
+                           std::int32_t bucket_type_id, std::int32_t sum_type_id) {
+    const observe::OwnCounters own(counters, cluster_id);
+    if (own.find(cluster::kKeyCountTypeId) == nullptr && own.find(sum_type_id) == nullptr)
+        return nullptr;  // Only a service that accepts calls is sure to time its requests.
+    cluster::CommandLatency latency;
+    for (const CounterSample& counter : counters) {
+        if (own.owns(counter, bucket_type_id) || own.owns(counter, sum_type_id))
+            observe::add_latency_counter(latency, counter);
+    }
+    return {{"buckets", latency.buckets}, {"sum_us", latency.sum_us}};
+}
+
 ordered_json member_json(const std::string& directory, const memory::ClusterMarkFile& mark,
                          const platform::Platform& platform) {
     const memory::ClusterMarkFields fields = mark.fields();
@@ -94,6 +110,14 @@ ordered_json member_json(const std::string& directory, const memory::ClusterMark
             {"timestamp_ms", now_ms},
             {"pid", mark.pid()},
             {"commands", value_json(own, cluster::kCommandCountTypeId)},
+            {"command_latency",
+             requests_json(counters, fields.cluster_id, cluster::kLatencyBucketTypeId,
+                           cluster::kLatencySumTypeId)},
+            {"query_latency",
+             requests_json(counters, fields.cluster_id, cluster::kQueryLatencyBucketTypeId,
+                           cluster::kQueryLatencySumTypeId)},
+            {"store_bytes", value_json(own, cluster::kStoreBytesTypeId)},
+            {"snapshot_bytes", value_json(own, cluster::kSnapshotLengthTypeId)},
             {"commit_lag_bytes", or_null(commit_lag(counters, fields.cluster_id))},
             {"links", std::move(links)}};
 }
@@ -112,6 +136,28 @@ ordered_json services_json(const std::vector<observe::ComponentFiles>& all,
                             {"alive", observe::life_of(*mark, platform) == observe::Life::alive}});
     }
     return services;
+}
+
+/// The link to a removed member lingers, and a member that has exited leaves no links at all.
+void add_stored_members(ordered_json& document, const cluster::Configuration& stored) {
+    if (stored.member_list.empty()) return;
+    auto ids = ordered_json::array();
+    auto links = ordered_json::array();
+    const ordered_json& open_links = document["links"];
+    for (const cluster::ClusterMember& member : stored.members()) {
+        ids.push_back(member.id);
+        if (document["member_id"] == member.id) continue;
+        const ordered_json connected{{"endpoint", member.endpoints.consensus}, {"connected", true}};
+        links.push_back(connected);
+        links.back()["connected"] = std::count(open_links.begin(), open_links.end(), connected) > 0;
+    }
+    if (document["alive"] == false || (stored.id.is_set() && !open_links.is_null()))
+        document["links"] = std::move(links);
+    if (document["voters"].is_null()) document["voters"] = stored.voter_count;
+    if (!stored.id.is_set()) return;
+    document["membership"] = {{"version", stored.id.version.value()},
+                              {"next_member_id", stored.next_member_id},
+                              {"member_ids", std::move(ids)}};
 }
 
 void add_snapshot(ordered_json& document, const std::string& directory,
@@ -140,6 +186,12 @@ ordered_json members_document(const std::vector<observe::ComponentFiles>& compon
         document["services"] = services_json(components, files.directory, platform);
         document["snapshot_position"] = nullptr;
         document["snapshot_timestamp_ms"] = nullptr;
+        document["membership"] = nullptr;
+        if (mark->component() == ClusterComponent::consensus_module) {
+            attempt(document, [&] {
+                add_stored_members(document, stored_members(platform.storage, files.directory));
+            });
+        }
         attempt(document, [&] { add_snapshot(document, files.directory, platform); });
         documents.push_back(std::move(document));
     }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <numeric>
 #include <utility>
 
 #include "tern/base/error.hpp"
@@ -54,6 +55,26 @@ std::optional<std::vector<ConsensusLink>> links_field(const ordered_json& member
     return links;
 }
 
+StoredMembership membership_field(const ordered_json& member) {
+    const auto found = member.find("membership");
+    if (found == member.end() || found->is_null()) return {};
+    return {found->at("version").get<std::int64_t>(),
+            found->at("next_member_id").get<std::int32_t>(),
+            found->at("member_ids").get<std::vector<std::int32_t>>()};
+}
+
+/// Completes `requests` from the histogram in this field, if there is one.
+std::optional<RequestCount> timed_requests(const ordered_json& member, const char* name,
+                                           RequestCount requests) {
+    const auto found = member.find(name);
+    if (found == member.end() || found->is_null()) return std::nullopt;
+    auto& [buckets, sum_us] = requests.latency;
+    found->at("buckets").get_to(buckets);
+    found->at("sum_us").get_to(sum_us);
+    requests.count = std::accumulate(buckets.begin(), buckets.end(), std::uint64_t{0});
+    return requests;
+}
+
 ObservedMember parse_member(const std::string& peer, const ordered_json& json,
                             const ordered_json& components) {
     const auto number = [&](const char* name) { return optional_field<std::int64_t>(json, name); };
@@ -63,27 +84,35 @@ ObservedMember parse_member(const std::string& peer, const ordered_json& json,
     ObservedMember member;
     member.cluster_id = key.cluster_id;
     member.pid = number("pid").value_or(-1);
-    member.report = {
-        .member_id = key.member_id,
-        .peer = peer,
-        .directory = directory,
-        .is_alive = json.at("alive").get<bool>(),
-        .is_recovering = optional_field<bool>(json, "recovering").value_or(false),
-        .is_learner = optional_field<bool>(json, "learner").value_or(false),
-        .voter_count = optional_field<std::int64_t>(json, "voters").value_or(0),
-        .problem = problem_of(components, key, directory),
-        .role = text_field(json, "role"),
-        .election = text_field(json, "election"),
-        .state = text_field(json, "state"),
-        .term = number("leadership_term_id").value_or(-1),
-        .links = links_field(json),
-        .outage = static_cast<cluster::Outage>(number("outage").value_or(cluster::kServing)),
-        .can_take_over = number("can_take_over") != 0};
+    member.report = {.member_id = key.member_id,
+                     .peer = peer,
+                     .directory = directory,
+                     .is_alive = json.at("alive").get<bool>(),
+                     .is_recovering = optional_field<bool>(json, "recovering").value_or(false),
+                     .is_learner = optional_field<bool>(json, "learner").value_or(false),
+                     .voter_count = optional_field<std::int64_t>(json, "voters").value_or(0),
+                     .problem = problem_of(components, key, directory),
+                     .role = text_field(json, "role"),
+                     .election = text_field(json, "election"),
+                     .state = text_field(json, "state"),
+                     .term = number("leadership_term_id").value_or(-1),
+                     .links = links_field(json),
+                     .membership = membership_field(json),
+                     .outage = optional_field<cluster::Outage>(json, "outage"),
+                     .can_take_over = number("can_take_over") != 0};
     member.commit_lag_bytes = number("commit_lag_bytes");
     const std::int64_t now_ms = number("timestamp_ms").value_or(0);
-    if (const auto count = number("commands")) {
-        member.commands = CommandCount{key.member_id, member.pid, now_ms, *count};
+    RequestCount requests{key.member_id, member.pid, now_ms};
+    member.queries = timed_requests(json, "query_latency", requests);
+    member.commands = timed_requests(json, "command_latency", requests);
+    // The consensus module's count includes the messages by which calls are managed.
+    if (const auto count = optional_field<std::uint64_t>(json, "commands");
+        count && !member.commands) {
+        requests.count = *count;
+        member.commands = requests;
     }
+    if (const auto size = std::max(number("store_bytes"), number("snapshot_bytes")); size > 0)
+        member.state_bytes = size;
     if (const auto taken_ms = number("snapshot_timestamp_ms")) {
         member.snapshot_age_ms = std::max<std::int64_t>(0, difference(now_ms, *taken_ms));
     }

@@ -20,7 +20,9 @@ struct ObservedMember {
     std::int32_t cluster_id = 0;
     std::int64_t pid = -1;
     MemberReport report;
-    std::optional<CommandCount> commands;
+    std::optional<RequestCount> commands;
+    std::optional<RequestCount> queries;
+    std::optional<std::int64_t> state_bytes;
     std::optional<std::int64_t> commit_lag_bytes;
     std::optional<std::int64_t> snapshot_age_ms;
 };

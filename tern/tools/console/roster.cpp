@@ -108,6 +108,41 @@ void add_unreported(Roster& roster, std::vector<RosterEntry> candidates, std::si
     }
 }
 
+bool has_removed(const StoredMembership& membership, std::int32_t member_id) {
+    return member_id < membership.next_member_id &&
+           std::ranges::count(membership.member_ids, member_id) == 0;
+}
+
+/// A member that was down during a change still has the earlier list, so the newest one decides.
+std::vector<MemberReport> take_removed(std::vector<MemberReport>& reports) {
+    StoredMembership newest;
+    for (const MemberReport& report : reports) {
+        if (report.membership.version > newest.version) newest = report.membership;
+    }
+    std::vector<MemberReport> removed;
+    std::erase_if(reports, [&](const MemberReport& report) {
+        if (!has_removed(is_seen_running(report) ? report.membership : newest, report.member_id))
+            return false;
+        removed.push_back(report);
+        return true;
+    });
+    for (MemberReport& report : reports) {
+        if (report.membership.version < newest.version) report.links.reset();
+    }
+    return removed;
+}
+
+/// The leader or else a healthy follower, provided that its leader can be out of sight.
+const MemberReport* witness_in(const Roster& roster) {
+    using enum Condition;
+    if (roster.leader) return &*roster.leader;
+    if (roster.is_complete && roster.count({in_contact, unknown}) == 0) return nullptr;
+    const auto found = std::ranges::find_if(roster.members, [](const RosterEntry& member) {
+        return member.condition == up && member.report->role == "FOLLOWER";
+    });
+    return found == roster.members.end() ? nullptr : &*found->report;
+}
+
 std::string listed(std::span<const std::string> words) {
     std::string text;
     for (std::size_t i = 0; i < words.size(); ++i) {
@@ -129,10 +164,14 @@ std::size_t Roster::count(std::initializer_list<Condition> conditions) const {
     }));
 }
 
+std::size_t Roster::count_unseen() const {
+    return count({Condition::in_contact, Condition::no_contact, Condition::unknown});
+}
+
 std::size_t Roster::voter_count() const {
     std::int64_t reported = 0;
     for (const RosterEntry& member : members) {
-        if (member.report && is_seen_running(*member.report))
+        if (member.report && (is_seen_running(*member.report) || member.report->links))
             reported = std::max(reported, member.report->voter_count);
     }
     if (leader) reported = leader->voter_count;
@@ -155,12 +194,51 @@ std::size_t Roster::count_voters(std::initializer_list<Condition> conditions) co
     return certain + uncertain - std::min(uncertain, unidentified_learners);
 }
 
+observe::ClusterEvidence Roster::evidence() const {
+    using enum Condition;
+    observe::ClusterEvidence evidence{
+        .voters = static_cast<int>(voter_count()),
+        .running = static_cast<int>(count_voters({up, in_contact, not_ready, cut_off})),
+        .following = static_cast<int>(count_voters({up, in_contact}))};
+    evidence.ready = evidence.following;
+    for (const RosterEntry& member : members) {
+        if (!member.report || member.report->is_learner) continue;
+        const bool is_leader = leader && leader->member_id == member.report->member_id;
+        if (is_leader && member.condition != up) ++evidence.ready;
+        if (!is_leader && member.condition == up && !member.report->can_take_over) --evidence.ready;
+    }
+    if (const MemberReport* const witness = witness_in(*this)) {
+        evidence.facts.has_leader = true;
+        if (witness->state == "SUSPENDED") evidence.facts.state = cluster::ModuleState::suspended;
+        evidence.verdict = witness->outage;
+    }
+    return evidence;
+}
+
+bool Roster::may_mislead(const observe::ClusterView& view) const {
+    using enum Condition;
+    // Aeron's leader does not say whether its fault keeps it from serving.
+    if (view.outage == cluster::kServing && leader && !leader->outage && !leader->problem.empty())
+        return true;
+    if (view.tolerated_failures) return false;  // It has a leader and a quorum.
+    if (!is_complete || std::cmp_greater_equal(count_unseen(), view.quorum)) return true;
+    if (const int missing = view.quorum - evidence().running; missing > 0)
+        return std::cmp_greater_equal(count({unknown}), missing);
+    const auto is_joining_leader = [](const RosterEntry& member) {
+        return member.condition == not_ready && member.report->election.starts_with("FOLLOWER_");
+    };
+    return count_unseen() > 0 && std::ranges::any_of(members, is_joining_leader);
+}
+
 Roster roster_of(std::vector<MemberReport> reports) {
     std::ranges::stable_sort(reports, {}, &MemberReport::member_id);
     Roster roster;
     roster.is_ambiguous =
         std::ranges::adjacent_find(reports, {}, &MemberReport::member_id) != reports.end();
-    if (!roster.is_ambiguous) roster.leader = leader_among(reports);
+    if (!roster.is_ambiguous) {
+        roster.removed = take_removed(reports);
+        roster.leader = leader_among(reports);
+    }
 
     std::size_t size = reports.size();
     std::set<std::string> endpoints;

@@ -13,13 +13,21 @@
 #include <string>
 #include <string_view>
 #include <vector>
-#include "tern/cluster/outage.hpp"
+
+#include "tern/observe/cluster_view.hpp"
 
 namespace tern::tools::console {
 
 struct ConsensusLink {
     std::string endpoint;  ///< empty if the member could not open the link
     bool is_connected = false;
+};
+
+/// The member list that a member has stored, if its cluster's membership can change.
+struct StoredMembership {
+    std::int64_t version = 0;
+    std::int32_t next_member_id = 0;  ///< Every id that a member has ever had is lower.
+    std::vector<std::int32_t> member_ids;
 };
 
 /// What the files of one consensus module show.
@@ -39,8 +47,9 @@ struct MemberReport {
     std::string state = {};
     std::int64_t term = -1;
     std::optional<std::vector<ConsensusLink>> links = {};
-    /// Aeron and earlier releases report neither of these, and get the defaults.
-    cluster::Outage outage = cluster::kServing;
+    StoredMembership membership = {};
+    /// Aeron reports neither of these, and gets the defaults.
+    std::optional<cluster::Outage> outage = {};
     bool can_take_over = true;
 };
 
@@ -70,11 +79,18 @@ struct Roster {
     /// Two reports have the same member id, so they are not all from one cluster.
     bool is_ambiguous = false;
     std::optional<MemberReport> leader;
+    std::vector<MemberReport> removed;  ///< former members, whose directories are still observed
 
     [[nodiscard]] std::size_t count(std::initializer_list<Condition> conditions) const;
+    [[nodiscard]] std::size_t count_unseen() const;
     [[nodiscard]] std::size_t voter_count() const;
     /// At least this many voters are in those conditions. Learners out of sight may be among them.
     [[nodiscard]] std::size_t count_voters(std::initializer_list<Condition> conditions) const;
+
+    [[nodiscard]] observe::ClusterEvidence evidence() const;
+    /// Whether what the console cannot observe could overturn the view that follows from
+    /// evidence().
+    [[nodiscard]] bool may_mislead(const observe::ClusterView& view) const;
 };
 
 /// `reports` are those of one cluster id.

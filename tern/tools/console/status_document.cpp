@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
-#include "tern/cluster/cluster_member.hpp"
 #include "tern/tools/console/causes.hpp"
 #include "tern/tools/console/document_parts.hpp"
 
@@ -51,26 +50,35 @@ MembersByCluster members_by_cluster(const std::vector<Observation>& observations
 void add_sample(ClusterHistory& history, const std::vector<ObservedMember>& members,
                 const Roster& roster, std::int64_t now_ms) {
     ClusterSample sample{.timestamp_ms = now_ms};
-    std::optional<CommandCount> commands;
+    std::vector<RequestCount> commands;
+    std::vector<RequestCount> queries;  // Every member answers some.
     for (const ObservedMember& member : members) {
         if (!member.report.is_current) continue;
         if (member.snapshot_age_ms) {
             sample.snapshot_age_ms =
                 std::min(*member.snapshot_age_ms, sample.snapshot_age_ms.value_or(INT64_MAX));
         }
+        if (member.queries) queries.push_back(*member.queries);
+        sample.state_bytes = std::max(sample.state_bytes, member.state_bytes);
         if (roster.leader && roster.leader->member_id == member.report.member_id) {
             sample.commit_lag_bytes = member.commit_lag_bytes;
-            commands = member.commands;
+            if (member.commands) commands.push_back(*member.commands);
         }
     }
-    history.add(sample, commands);
+    history.add(sample, std::move(commands), std::move(queries));
 }
 
 ordered_json history_json(const ClusterHistory& history) {
     auto samples = ordered_json::array();
     for (const ClusterSample& sample : history.samples()) {
         samples.push_back({{"timestamp_ms", sample.timestamp_ms},
-                           {"commands_per_second", or_null(sample.commands_per_second)},
+                           {"commands_per_second", or_null(sample.commands.per_second)},
+                           {"command_latency_us", or_null(sample.commands.mean_latency_us)},
+                           {"command_p99_bound_ms", or_null(sample.commands.p99_bound_ms)},
+                           {"queries_per_second", or_null(sample.queries.per_second)},
+                           {"query_latency_us", or_null(sample.queries.mean_latency_us)},
+                           {"query_p99_bound_ms", or_null(sample.queries.p99_bound_ms)},
+                           {"state_bytes", or_null(sample.state_bytes)},
                            {"commit_lag_bytes", or_null(sample.commit_lag_bytes)},
                            {"snapshot_age_ms", or_null(sample.snapshot_age_ms)}});
     }
@@ -93,23 +101,21 @@ ordered_json roster_json(const Roster& roster) {
 }
 
 ordered_json cluster_json(const AssessedCluster& assessed, const ClusterHistory& history) {
-    const auto& [cluster_id, roster, verdict] = assessed;
-    const auto if_complete = [is_complete = roster.is_complete](std::size_t value) {
-        return is_complete ? ordered_json(value) : ordered_json();
+    const auto& [cluster_id, roster, summary] = assessed;
+    const auto if_complete = [is_complete = roster.is_complete](ordered_json value) {
+        return is_complete ? std::move(value) : ordered_json();
     };
     return {{"cluster_id", cluster_id},
-            {"serving", verdict.availability == Availability::unknown
-                            ? ordered_json()
-                            : ordered_json(verdict.availability == Availability::serving)},
-            {"cause", verdict.outage == cluster::kServing
-                          ? ordered_json()
-                          : ordered_json(cluster::cause_of(verdict.outage).name)},
-            {"headline", verdict.headline},
-            {"explanation", verdict.explanation},
-            {"advice", verdict.advice},
+            {"serving", or_null(summary.is_serving)},
+            {"cause", summary.is_serving == false
+                          ? ordered_json(cluster::cause_of(summary.view.outage).name)
+                          : ordered_json()},
+            {"headline", summary.headline},
+            {"explanation", summary.explanation},
+            {"advice", summary.advice},
             {"size", if_complete(roster.members.size())},
-            {"quorum", if_complete(cluster::quorum_threshold(roster.voter_count()))},
-            {"tolerated_failures", or_null(verdict.tolerated_failures)},
+            {"quorum", if_complete(summary.view.quorum)},
+            {"tolerated_failures", if_complete(or_null(summary.view.tolerated_failures))},
             {"leader_member_id",
              roster.leader ? ordered_json(roster.leader->member_id) : ordered_json()},
             {"members", roster_json(roster)},
@@ -143,6 +149,7 @@ ordered_json StatusDocument::make(std::int64_t now_ms) {
 
     std::vector<AssessedCluster> clusters;
     auto clusters_json = ordered_json::array();
+    auto removed = ordered_json::array();
     for (const auto& [cluster_id, observed] : members) {
         std::vector<MemberReport> reports;
         reports.reserve(observed.size());
@@ -150,7 +157,10 @@ ordered_json StatusDocument::make(std::int64_t now_ms) {
         const Roster roster = roster_of(std::move(reports));
         const std::string name =
             members.size() == 1 ? "The cluster" : fmt::format("Cluster {}", cluster_id);
-        clusters.push_back({cluster_id, roster, verdict_of_cluster(roster, name)});
+        clusters.push_back({cluster_id, roster, summary_of(roster, name)});
+        for (const MemberReport& member : roster.removed)
+            removed.push_back({{"cluster_id", cluster_id}, {"member_id", member.member_id}});
+        if (roster.members.empty()) continue;
         add_sample(histories_[cluster_id], observed, roster, now_ms);
         clusters_json.push_back(cluster_json(clusters.back(), histories_[cluster_id]));
     }
@@ -163,6 +173,7 @@ ordered_json StatusDocument::make(std::int64_t now_ms) {
     return {{"timestamp_ms", now_ms},
             {"healthy", std::ranges::none_of(causes, &Cause::is_bad)},
             {"clusters", std::move(clusters_json)},
+            {"removed_members", std::move(removed)},
             {"causes", causes_json(causes)}};
 }
 

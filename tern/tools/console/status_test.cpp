@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -232,8 +233,49 @@ TEST_F(ClusterStatus, KnowsThatALeaderIsNotEnough) {
               {"directory", "/member-0"},
               {"healthy", false},
               {"meaning", "commit is stalled"}}});
-    EXPECT_EQ(cluster()["serving"], false);
-    EXPECT_THAT(text_of("explanation"), HasSubstr("commit is stalled"));
+    EXPECT_EQ(headline(), "The cluster may not be serving.") << "Aeron's leader has no verdict";
+    EXPECT_THAT(status()["causes"][0]["advice"].get<std::string>(), HasSubstr("commit is stalled"));
+}
+
+TEST_F(ClusterStatus, ShowsTheLeadersVerdictAndNoOther) {
+    const auto observe_leader = [&](cluster::Outage outage) {
+        observe({changed(running_member(0, "LEADER", 3), {{"outage", outage}})}, {},
+                {{{"component", "CONSENSUS_MODULE"},
+                  {"directory", "/member-0"},
+                  {"healthy", false},
+                  {"meaning", "its snapshots keep failing"}}});
+    };
+    observe_leader(cluster::kServing);
+    EXPECT_EQ(cluster()["serving"], true);
+    EXPECT_EQ(cluster()["tolerated_failures"], 1);
+    EXPECT_THAT(causes(), ElementsAre("Member 0 is not ready."));
+    for (const cluster::OutageCause& cause : cluster::kOutageCauses) {
+        observe_leader(cause.code);
+        EXPECT_EQ(text_of("cause"), cause.name);
+        EXPECT_EQ(text_of("advice"), cause.advice);
+    }
+}
+
+TEST_F(ClusterStatus, ForgetsAMemberThatWasRemovedWhileItWasDown) {
+    const auto listing = [](int version, const std::vector<int>& ids) {
+        return ordered_json{
+            {"membership", {{"version", version}, {"next_member_id", 3}, {"member_ids", ids}}}};
+    };
+    observe({changed(running_member(0, "LEADER", 2), listing(2, {0, 1})),
+             changed(running_member(1, "FOLLOWER", 2), listing(2, {0, 1})),
+             changed(dead_member(2, 3), listing(1, {0, 1, 2}))},
+            {finding_on(2, "component", "has exited: start it again")});
+    EXPECT_THAT(headline(), HasSubstr("All 2 members are up."));
+    EXPECT_EQ(status()["healthy"], true);
+    EXPECT_THAT(causes(), ElementsAre("Member 2 has been removed from the cluster."));
+
+    observe({changed(running_member(0, "LEADER", 2, {1}), listing(2, {0, 1})),
+             changed(dead_member(1, 3), listing(1, {0, 1, 2}))});
+    EXPECT_EQ(cluster()["size"], 2) << "member 1 has missed the change";
+
+    observe({changed(dead_member(2, 3), listing(2, {0, 1}))});
+    EXPECT_TRUE(status()["clusters"].empty());
+    EXPECT_EQ(status()["healthy"], true);
 }
 
 TEST_F(ClusterStatus, RemembersTheSizeOfAClusterThatWasStopped) {
@@ -323,14 +365,40 @@ TEST_F(ClusterStatus, MeasuresCommandsOnlyWithinOneLeaderProcess) {
     EXPECT_EQ(rate_after(2, 5000, 9000), 0.0);
 }
 
+TEST_F(ClusterStatus, TakesCommandsFromTheLeadersServiceAndQueriesFromAllMembers) {
+    const auto timed = [](int fast, int slow) {
+        return ordered_json{{"buckets", {fast, 0, 0, slow, 0, 0, 0, 0, 0, 0}},
+                            {"sum_us", 500 * fast + 8000 * slow}};
+    };
+    ordered_json sample;
+    for (int second = 0; second < 20; ++second) {
+        const ordered_json counts{{"timestamp_ms", 1000 * second},
+                                  {"commands", 8 * second},
+                                  {"command_latency", timed(second, second)},
+                                  {"query_latency", timed(15 * second, std::min(second, 10))},
+                                  {"store_bytes", 8192},
+                                  {"snapshot_bytes", 0}};
+        observe({changed(running_member(0, "LEADER", 2), counts),
+                 changed(running_member(1, "FOLLOWER", 2), counts)});
+        sample = cluster()["history"].back();
+    }
+    EXPECT_EQ(sample["commands_per_second"], 2.0);
+    EXPECT_EQ(sample["command_latency_us"], 4250.0);
+    EXPECT_EQ(sample["command_p99_bound_ms"], 10);
+    EXPECT_EQ(sample["queries_per_second"], 30.0);
+    EXPECT_EQ(sample["query_latency_us"], 500.0) << "the slow queries have left the window";
+    EXPECT_EQ(sample["query_p99_bound_ms"], 1);
+    EXPECT_EQ(sample["state_bytes"], 8192);
+}
+
 TEST(ClusterHistory, IsBoundedHoweverOftenItIsSampled) {
     ClusterHistory history;
     for (std::int64_t now_ms = 0; now_ms <= 900'000; now_ms += 10) {
-        history.add({.timestamp_ms = now_ms}, std::nullopt);
+        history.add({.timestamp_ms = now_ms}, {}, {});
     }
     EXPECT_EQ(history.samples().size(), 334U);
     EXPECT_EQ(history.samples().back().timestamp_ms, 900'000);
-    history.add({.timestamp_ms = 5}, std::nullopt);
+    history.add({.timestamp_ms = 5}, {}, {});
     EXPECT_EQ(history.samples().size(), 1U) << "the clock was set back";
 }
 
