@@ -40,11 +40,13 @@ struct PageFile {
     std::string_view text;
 };
 
-constexpr std::array<PageFile, 6> kPageFiles{{
+constexpr std::array<PageFile, 8> kPageFiles{{
     {"/", "text/html", text::console_html},
     {"/console.css", "text/css", text::console_css},
     {"/console.js", "text/javascript", text::console_js},
     {"/widgets.js", "text/javascript", text::widgets_js},
+    {"/patch.js", "text/javascript", text::patch_js},
+    {"/tables.js", "text/javascript", text::tables_js},
     {"/cluster_pages.js", "text/javascript", text::cluster_pages_js},
     {"/node_pages.js", "text/javascript", text::node_pages_js},
 }};

@@ -37,9 +37,88 @@ async function loadAll(name) {
   return merge(name, own, others.filter(({ document }) => document));
 }
 
-// --- Refreshing, once a second while the page is visible
+/** A member that has been removed is meant to be down, so only its errors are still shown. */
+function withoutRemoved(documents) {
+  const isCurrent = (entry) => !documents.status.removed_members
+    .some((removed) => removed.cluster_id === entry.cluster_id && removed.member_id === entry.member_id);
+  const lists = Object.entries(documents).filter(([, each]) => Array.isArray(each));
+  return {
+    ...documents,
+    ...Object.fromEntries(lists.map(([name, list]) => [name, list.filter(isCurrent)])),
+    overview: { ...documents.overview, components: documents.overview.components.filter(isCurrent) },
+  };
+}
 
-const pageName = () => (Object.hasOwn(kPages, location.hash.slice(1)) ? location.hash.slice(1) : 'overview');
+// --- The reader's choices. They are in the address, as in #archive?filter=stopped&sort=Length, and so in the history.
+
+function readChoices() {
+  const [, name, query] = location.hash.match(/^#?([^?]*)(.*)$/s);
+  const page = Object.hasOwn(kPages, name) ? name : 'overview';
+  const parameters = new URLSearchParams(query);
+  const filter = kPages[page].hasFilter ? parameters.get('filter') : null;
+  return { page, filter: filter ?? '', sort: parameters.get('sort') ?? '', isDescending: parameters.has('descending') };
+}
+
+function addressOf({ page, filter, sort, isDescending }) {
+  const parameters = Object.entries({ filter, sort, descending: isDescending && 'yes' }).filter(([, value]) => value);
+  return parameters.length === 0 ? `#${page}` : `#${page}?${new URLSearchParams(parameters)}`;
+}
+
+let choices = readChoices();
+
+function choose(changes) {
+  choices = { ...choices, ...changes };
+  history.replaceState(null, '', addressOf(choices));
+  draw();
+}
+
+// --- Drawing
+
+let documents = null; // from the last successful update
+let loadedAt = null;
+let failure = null; // why the last update has failed
+
+function drawHeader() {
+  let [word, look] = failure ? ['stale', 'bad'] : ['connecting', ''];
+  if (documents && !failure) {
+    const { status } = documents;
+    [word, look] = [status.healthy ? 'healthy' : 'needs attention', lookOf(status)];
+    if (status.clusters.some((cluster) => cluster.serving === false)) word = 'not serving';
+  }
+  const host = documents?.overview.host ?? location.host;
+  patchText(byId('host'), host);
+  if (documents) byId('host').title = `Compatible with Aeron ${documents.overview.version}`;
+  patchText(byId('state'), word);
+  byId('state').className = `badge ${look}`;
+  document.title = `${word === 'healthy' ? '' : `(${word}) `}${host} – tern console`;
+  const since = loadedAt === null ? '' : ` The page shows the state at ${loadedAt.toLocaleTimeString()}.`;
+  patchText(byId('offline'), failure ? `The console is not responding: ${failure.message}.${since}` : '');
+  byId('offline').hidden = !failure;
+  document.body.classList.toggle('stale', Boolean(failure));
+}
+
+function drawTabs() {
+  for (const link of document.querySelectorAll('nav a')) {
+    const isCurrent = link.hash.split('?')[0] === `#${choices.page}`;
+    link.ariaCurrent = isCurrent ? 'page' : null;
+    if (isCurrent) link.href = addressOf(choices); // After a visit to another page, the tab leads back to these choices.
+  }
+  byId('search').hidden = !kPages[choices.page].hasFilter;
+  if (byId('filter').value !== choices.filter) byId('filter').value = choices.filter;
+}
+
+function draw() {
+  drawHeader();
+  drawTabs();
+  const page = kPages[choices.page];
+  const view = documents && page.needs.every((name) => name in documents)
+    ? page.make(documents, choices)
+    : { answer: failure ? 'This page has no data.' : 'Loading…', content: [] };
+  patchChildren(byId('answer'), [element('h1', { className: view.look ? `verdict ${view.look}` : '' }, view.answer)]);
+  patchChildren(byId('content'), [keyed(choices.page, element('div', {}, ...view.content))]);
+}
+
+// --- Updating, once a second
 
 async function load(name) {
   const response = await fetch(`api/v1/${name}`, { signal: AbortSignal.timeout(kTimeoutMs) });
@@ -47,66 +126,42 @@ async function load(name) {
   return response.json();
 }
 
-function showState({ overview, status }) {
-  byId('host').textContent = overview.host;
-  byId('host').title = `Compatible with Aeron ${overview.version}`;
-  let word = status.healthy ? 'healthy' : 'needs attention';
-  if (status.clusters.some((cluster) => cluster.serving === false)) word = 'not serving';
-  byId('state').textContent = word;
-  byId('state').className = `badge ${lookOf(status)}`;
-  document.title = `${status.healthy ? '' : '! '}${overview.host} – tern console`;
-}
-
-let lastAnswer = null;
 let turn = 0;
 let isAsking = false;
 
 async function update() {
   const mine = ++turn; // a later update supersedes this one
   isAsking = true;
-  const name = pageName();
-  const page = kPages[name];
   try {
-    const names = ['overview', 'status', ...page.needs];
+    // A hidden page needs only what its title shows.
+    const names = ['overview', 'status', ...(document.hidden ? [] : kPages[choices.page].needs)];
     peers ??= await load('peers');
-    const documents = await Promise.all(names.map(loadAll));
+    const loaded = await Promise.all(names.map(loadAll));
     if (mine !== turn) return;
-    const words = byId('filter').value.toLowerCase().split(/\s+/);
-    const matches = (text) => words.every((word) => text.toLowerCase().includes(word));
-    const byName = Object.fromEntries(names.map((each, i) => [each, documents[i]]));
-    const view = page.make(byName, matches);
-    forgetOldReadings();
-    showState(byName);
-    byId('answer').textContent = view.answer;
-    byId('answer').className = view.look ? `verdict ${view.look}` : '';
-    if (getSelection().isCollapsed) byId('content').replaceChildren(...view.content); // keeps a selection for copying
-    lastAnswer = new Date();
-    document.body.classList.remove('stale');
-    byId('offline').hidden = true;
+    documents = withoutRemoved({ ...(document.hidden ? documents : {}), ...Object.fromEntries(names.map((name, i) => [name, loaded[i]])) });
+    loadedAt = new Date();
+    failure = null;
   } catch (error) {
     if (mine !== turn) return;
-    const since = lastAnswer === null ? '' : ` The page shows the state at ${lastAnswer.toLocaleTimeString()}.`;
-    byId('offline').textContent = `The console is not responding: ${error.message}.${since}`;
-    byId('offline').hidden = false;
-    document.body.classList.add('stale');
-  } finally {
-    if (mine === turn) isAsking = false;
+    failure = error;
+    peers = null; // The console may come back with other peers.
   }
+  isAsking = false;
+  forgetOldReadings();
+  draw();
 }
 
-function turnTo() {
-  const name = pageName();
-  for (const link of document.querySelectorAll('nav a')) {
-    if (link.hash === `#${name}`) link.setAttribute('aria-current', 'page');
-    else link.removeAttribute('aria-current');
-  }
-  byId('search').hidden = !kPages[name].hasFilter;
-  byId('filter').value = '';
+addEventListener('hashchange', () => {
+  choices = readChoices();
+  draw();
   update();
-}
-
-addEventListener('hashchange', turnTo);
+});
 document.addEventListener('visibilitychange', () => document.hidden || update());
-byId('filter').addEventListener('input', update);
-setInterval(() => document.hidden || isAsking || update(), kPeriodMs);
-turnTo();
+byId('filter').addEventListener('input', ({ target }) => choose({ filter: target.value }));
+byId('content').addEventListener('click', ({ target }) => {
+  const sort = target.closest('th')?.querySelector('button').value;
+  if (sort) choose({ sort, isDescending: sort === choices.sort && !choices.isDescending });
+});
+setInterval(() => isAsking || update(), kPeriodMs);
+draw();
+update();

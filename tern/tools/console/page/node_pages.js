@@ -76,7 +76,7 @@ function channelsOf(stream) {
 
 let moving = new Set(); // streams that have moved since the page was opened
 
-function streamsPage({ backlog, streams: drivers }, matches) {
+function streamsPage({ backlog, streams: drivers }, choices) {
   const all = joinStreams(backlog);
   const key = (stream) => `${stream.id} ${stream.session}`;
   moving = new Set(all.filter((stream) => stream.rate > 0 || moving.has(key(stream))).map(key));
@@ -100,93 +100,105 @@ function streamsPage({ backlog, streams: drivers }, matches) {
       { name: 'Stream', number: true, of: (s) => String(s.id) },
       { name: 'Session', number: true, of: (s) => String(s.session) },
       { name: 'Channel', of: channelsOf, look: 'text' },
-      { name: 'Rate', number: true, of: (s) => perSecond(s.rate) },
-      { name: 'Position', number: true, of: (s) => count(s.head) },
-      { name: 'Backlog', of: (s) => element('div', {}, longestWait(s), way(s)), look: 'short' },
-    ], all.filter((s) => matches(`${s.purpose ?? ''} ${s.origin ?? ''} ${s.id} ${s.session} ${[...s.channels].join(' ')}`))),
-    ...drivers.flatMap((driver) => driver.silent_channels ?? []).filter(matches)
+      measured('Rate', (s) => s.rate, perSecond),
+      measured('Position', (s) => s.head, count),
+      { name: 'Backlog', measure: (s) => s.waiting, of: (s) => element('div', {}, longestWait(s), way(s)), look: 'short' },
+    ], all, key, choices),
+    ...drivers.flatMap((driver) => driver.silent_channels ?? []).filter((channel) => filterOf(choices.filter)(channel))
       .map((channel) => element('p', { className: 'quiet' }, `No publisher is sending to ${channel}.`))],
   };
 }
 
-function archivePage({ archives }, matches) {
-  const writing = archives.reduce((sum, each) => sum + (each.recording_sessions ?? 0), 0);
-  const content = failures(archives);
-  let answer = archives.length === 0 ? 'This console observes no archive.' : `${plural(writing, 'stream is', 'streams are')} being recorded.`;
-  for (const each of archives) {
-    const key = `archive ${placeOf(each)}`;
-    const written = each.recordings.reduce((sum, r) => sum + (r.active ? r.position - r.start_position : 0), 0);
-    const speed = rate(key, written, each.timestamp_ms);
-    if (!each.alive) answer = `The archive ${ownerOf(each)} is down.`;
-    content.push(
-      element('h2', {}, `Archive ${each.archive_id} ${ownerOf(each)}`),
-      element('div', { className: 'figures' },
-        figure('Recording rate', perSecond(speed), graph(pointsOf(key), perSecond)),
-        figure('Free disk space', bytes(each.free_bytes)),
-        figure('Time until the disk is full', speed > 0 ? duration(each.free_bytes / speed) : kUnknown),
-        figure('Replays', count(each.replay_sessions ?? 0)),
-        figure('Clients', count(each.control_sessions ?? 0))),
-      element('h2', {}, each.recording_count > each.recordings.length
-        ? `The newest ${count(each.recordings.length)} of ${count(each.recording_count)} recordings`
-        : plural(each.recording_count, 'recording')),
-      table([
-        { name: 'Recording', number: true, of: (r) => String(r.recording_id) },
-        { name: 'State', of: (r) => (r.active ? badge('recording', 'good') : badge('stopped', '')) },
-        { name: 'Stream', number: true, of: (r) => String(r.stream_id) },
-        { name: 'Channel', of: (r) => r.channel },
-        { name: 'Length', number: true, of: (r) => (r.position === null ? 'unknown' : bytes(r.position - r.start_position)) },
-        { name: 'Started', of: (r) => time(r.start_timestamp_ms) },
-      ], each.recordings.filter((r) => matches(`${r.recording_id} ${r.stream_id} ${r.channel}`))));
-  }
-  return { answer, content };
+function archiveSection(archive, choices) {
+  const key = `archive ${placeOf(archive)}`;
+  const written = archive.recordings.reduce((sum, r) => sum + (r.active ? r.position - r.start_position : 0), 0);
+  const speed = rate(key, written, archive.timestamp_ms);
+  return section(key, choices,
+    element('h2', {}, `Archive ${archive.archive_id} ${ownerOf(archive)}`),
+    element('div', { className: 'figures' },
+      figure('Recording rate', perSecond(speed), graph(pointsOf(key), perSecond)),
+      figure('Time until the disk is full', timeUntilFull(archive), note(`${shown(archive.free_bytes, bytes)} free`)),
+      figure('Replays', count(archive.replay_sessions ?? 0)),
+      figure('Clients', count(archive.control_sessions ?? 0))),
+    element('h2', {}, archive.recording_count > archive.recordings.length
+      ? `The newest ${count(archive.recordings.length)} of ${count(archive.recording_count)} recordings`
+      : plural(archive.recording_count, 'recording')),
+    table([
+      { name: 'Recording', number: true, of: (r) => String(r.recording_id) },
+      { name: 'State', of: (r) => (r.active ? badge('recording', 'good') : badge('stopped', '')) },
+      { name: 'Stream', number: true, of: (r) => String(r.stream_id) },
+      { name: 'Channel', of: (r) => r.channel },
+      measured('Length', (r) => (r.position === null ? null : r.position - r.start_position), bytes),
+      { name: 'Started', measure: (r) => r.start_timestamp_ms, of: (r) => time(r.start_timestamp_ms) },
+    ], archive.recordings, (r) => r.recording_id, choices, ownerOf(archive)));
 }
 
-function driverPage({ counters }, matches) {
-  const content = [];
-  const alive = counters.filter((each) => each.driver === 'active');
-  let sent = 0;
-  let received = 0;
-  for (const each of counters) {
-    content.push(element('h2', {}, `Driver ${ownerOf(each)}`));
-    if (each.driver !== 'active') {
-      content.push(element('p', {}, each.error ?? 'The driver is not running. These are its last values.'));
-    }
-    const rows = (each.counters ?? []).map((counter) => {
-      const key = `${placeOf(each)} ${each.pid} ${counter.id} ${counter.registration_id}`;
-      return { ...counter, key, rate: rate(key, counter.value, each.timestamp_ms) };
-    });
-    const own = (label) => rows.find((row) => row.type === 0 && row.label.startsWith(label));
-    sent += own('Bytes sent')?.rate ?? 0;
-    received += own('Bytes received')?.rate ?? 0;
-    const traffic = [['Sent', 'Bytes sent'], ['Received', 'Bytes received']].map(([what, label]) =>
-      own(label) && figure(what, perSecond(own(label).rate), graph(pointsOf(own(label).key), perSecond)));
-    const totals = [['Errors', 'Errors'], ['Retransmit requests', 'NAKs sent'], ['Clients timed out', 'Client liveness timeouts']]
-      .map(([what, label]) => own(label) && figure(what, count(own(label).value)));
-    content.push(element('div', { className: 'figures' }, ...traffic, ...totals), element('h2', {}, 'Counters'), table([
+function orNoMatch(sections) {
+  const isEmpty = sections.length > 0 && !sections.some(Boolean);
+  return isEmpty ? [element('p', { className: 'quiet' }, kNoMatch)] : sections.filter(Boolean);
+}
+
+function archivePage({ archives }, choices) {
+  const writing = archives.reduce((sum, each) => sum + (each.recording_sessions ?? 0), 0);
+  const down = archives.find((each) => !each.alive);
+  let answer = archives.length === 0 ? 'This console observes no archive.' : `${plural(writing, 'stream is', 'streams are')} being recorded.`;
+  if (down) answer = `The archive ${ownerOf(down)} is down.`;
+  return { answer, content: [...failures(archives), ...orNoMatch(archives.map((each) => archiveSection(each, choices)))] };
+}
+
+function withRates(driver) {
+  const counters = (driver.counters ?? []).map((counter) => {
+    const key = `${placeOf(driver)} ${driver.pid} ${counter.id} ${counter.registration_id}`;
+    return { ...counter, key, rate: rate(key, counter.value, driver.timestamp_ms) };
+  });
+  return { ...driver, counters };
+}
+
+const systemCounter = (driver, label) => driver.counters.find((counter) => counter.type === 0 && counter.label.startsWith(label));
+
+function driverSection(driver, choices) {
+  const own = (label) => systemCounter(driver, label);
+  const traffic = [['Sent', 'Bytes sent'], ['Received', 'Bytes received']].map(([what, label]) =>
+    own(label) && figure(what, perSecond(own(label).rate), graph(pointsOf(own(label).key), perSecond)));
+  const totals = [['Errors', 'Errors'], ['Retransmit requests', 'NAKs sent'], ['Clients timed out', 'Client liveness timeouts']]
+    .map(([what, label]) => own(label) && figure(what, count(own(label).value)));
+  return section(placeOf(driver), choices,
+    element('h2', {}, `Driver ${ownerOf(driver)}`),
+    driver.driver === 'active' ? null : element('p', {}, driver.error ?? 'The driver is not running. These are its last values.'),
+    element('div', { className: 'figures' }, ...traffic, ...totals),
+    element('h2', {}, 'Counters'),
+    table([
       { name: 'Counter', of: (c) => c.label },
-      { name: 'Per second', number: true, of: (c) => (c.rate ? count(c.rate) : '') },
-      { name: 'Value', number: true, of: (c) => count(c.value) },
-    ], rows.filter((row) => matches(row.label))));
-  }
-  const answer = alive.length === 0 ? 'No driver is running.' : `Sending ${bytes(sent)}/s and receiving ${bytes(received)}/s.`;
-  return { answer, content };
+      measured('Per second', (c) => c.rate, (value) => (value ? count(value) : '')),
+      measured('Value', (c) => c.value, count),
+    ], driver.counters, (c) => c.key, choices, ownerOf(driver)));
+}
+
+function driverPage({ counters }, choices) {
+  const drivers = counters.map(withRates);
+  const total = (label) => perSecond(drivers.reduce((sum, driver) => sum + (systemCounter(driver, label)?.rate ?? 0), 0));
+  const isRunning = drivers.some((driver) => driver.driver === 'active');
+  return {
+    answer: isRunning ? `Sending ${total('Bytes sent')} and receiving ${total('Bytes received')}.` : 'No driver is running.',
+    content: orNoMatch(drivers.map((driver) => driverSection(driver, choices))),
+  };
 }
 
 /** The member that an error log belongs to, or else its directory. */
 const sourceOf = (log) => memberName(log) || placeOf({ peer: log.peer, directory: log.log.replace(/\/[^/]*$/, '') });
 
-function errorsPage({ errors: { logs } }, matches) {
+function errorsPage({ errors: { logs } }, choices) {
   const all = logs.flatMap((log) => log.errors.map((error) => ({ ...error, component: log.component, log: log.log, source: sourceOf(log) })))
     .sort((a, b) => b.last_timestamp_ms - a.last_timestamp_ms);
   const age = all.length === 0 ? 0 : (Date.now() - all[0].last_timestamp_ms) / 1000;
   return {
     answer: all.length === 0 ? 'No errors have been logged.' : `The last error was ${duration(Math.max(0, age))} ago.`,
     content: all.length === 0 ? [] : [table([
-      { name: 'Last seen', of: (e) => time(e.last_timestamp_ms), look: 'short' },
-      { name: 'Count', number: true, of: (e) => count(e.count) },
+      { name: 'Last seen', measure: (e) => e.last_timestamp_ms, of: (e) => time(e.last_timestamp_ms), look: 'short' },
+      measured('Count', (e) => e.count, count),
       { name: 'Source', of: (e) => element('span', { title: e.log }, e.source), look: 'short' },
       { name: 'Component', of: (e) => component(e.component), look: 'short' },
       { name: 'Error', of: (e) => e.text, look: 'text' },
-    ], all.filter((e) => matches(`${e.source} ${component(e.component)} ${e.component} ${e.text} ${e.log}`)))],
+    ], all, (e) => `${e.log} ${e.text}`, choices)],
   };
 }

@@ -5,7 +5,6 @@
 const kGraphSpanMs = 300_000;
 const kMinGraphSpanMs = 60_000;
 const kGraphGapMs = 5000; // A line is interrupted where two points are further apart.
-const kMaxRows = 500; // The filter finds the rest of a longer table.
 const kUnknown = '–';
 
 function element(tag, properties = {}, ...children) {
@@ -16,21 +15,10 @@ function element(tag, properties = {}, ...children) {
 
 const badge = (word, look) => element('span', { className: `badge ${look}` }, word);
 
-/** Each column is {name, number, look, of: row => text or element}. */
-function table(columns, rows) {
-  const head = columns.map((c) => element('th', { className: c.number ? 'number' : '', scope: 'col' }, c.name));
-  const cell = (column, row) => {
-    const made = element('td', { className: column.number ? 'number' : (column.look ?? '') }, column.of(row));
-    made.dataset.name = column.name;
-    return made;
-  };
-  const shown = rows.slice(0, kMaxRows);
-  const body = shown.map((row) => element('tr', {}, ...columns.map((column) => cell(column, row))));
-  const parts = [element('table', {}, element('thead', {}, element('tr', {}, ...head)), element('tbody', {}, ...body))];
-  if (rows.length > shown.length) {
-    parts.push(element('p', { className: 'quiet' }, `${count(rows.length - shown.length)} more rows are hidden. Use the filter to find them.`));
-  }
-  return element('div', { className: 'table' }, ...parts);
+/** Gives an element the identity by which patch.js recognises it in the next update. */
+function keyed(key, made) {
+  made.dataset.key = key;
+  return made;
 }
 
 // --- Text
@@ -58,6 +46,11 @@ function duration(seconds) {
   const units = [[86400, 'day'], [3600, 'hour'], [60, 'minute'], [1, 'second']];
   const [length, name] = units.find(([each]) => seconds >= 2 * each) ?? units[3];
   return plural(Math.floor(seconds / length), name);
+}
+
+function latency(us) {
+  if (us < 1000) return `${count(us)} µs`;
+  return us < 1e6 ? `${(us / 1000).toFixed(us < 1e5 ? 1 : 0)} ms` : `${(us / 1e6).toFixed(1)} s`;
 }
 
 const kComponents = {
@@ -147,7 +140,14 @@ function graph(points, format) {
     element('span', {}, values.length === 0 ? '' : `peak ${format(peak)}`)));
 }
 
+const quiet = (text) => element('span', { className: 'quiet' }, text);
+
 function figure(what, value, ...below) {
   return element('div', { className: 'card' }, element('span', { className: 'what' }, what),
     element('span', { className: 'value' }, value), ...below);
 }
+
+const note = (text) => element('div', { className: 'note' }, text);
+
+/** How long the free space of a component's disk lasts, if it goes on shrinking as it has. */
+const timeUntilFull = (disk) => (isKnown(disk.seconds_until_full) ? duration(disk.seconds_until_full) : quiet('not filling'));
