@@ -20,7 +20,7 @@ from application_rig import (
     select,
     wait_for,
 )
-from console_test import Browser, await_text
+from browser import Browser, await_text
 from nodes import run_on_own_machine, say
 
 URLS = [f"http://127.0.0.1:{port}" for port in (8081, 8082, 8083)]

@@ -5,12 +5,11 @@
     DIRECTORY  where to leave a picture of each page, at two widths, light and dark
 
 A cluster of three members runs on a machine of its own (unshare). It loses its leader, then its
-quorum, and recovers.
+quorum, and recovers. Then console_tasks.py uses the same browser with a second cluster.
 """
 
 import contextlib
 import json
-import os
 import pathlib
 import re
 import subprocess
@@ -18,11 +17,12 @@ import sys
 import time
 import urllib.error
 import urllib.request
-from base64 import b64decode
 from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Any
 
+import console_tasks
+from browser import Browser, await_text, show
 from nodes import (
     await_line,
     await_that,
@@ -45,85 +45,6 @@ ANSWERS = {
 }
 HEALTHY = "The cluster is serving. All 3 members are up. It can tolerate 1 member failure."
 HOSTILE = """<script>document.title='taken'</script><img src=x>"""
-CHROMIUM = [
-    "--headless",
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-sync",
-    *(["--no-sandbox"] if os.geteuid() == 0 else []),  # it does not start as root with one
-]
-
-
-class Browser:
-    """Chromium, by the protocol of WebDriver."""
-
-    def __init__(self, driver: str, profile: pathlib.Path) -> None:
-        self.url = driver
-        options = {"args": [*CHROMIUM, f"--user-data-dir={profile}"]}
-        wanted = {"browserName": "chrome", "goog:chromeOptions": options}
-        session = self._ask("/session", {"capabilities": {"alwaysMatch": wanted}})
-        self.url += f"/session/{session['sessionId']}"
-
-    def close(self) -> None:
-        """It would outlive its driver, and write its profile anew."""
-        urllib.request.urlopen(urllib.request.Request(self.url, method="DELETE")).close()
-
-    def _ask(self, path: str, body: dict[str, Any] | None = None) -> Any:
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(self.url + path, data)
-        try:
-            with urllib.request.urlopen(request) as reply:
-                return json.load(reply)["value"]
-        except urllib.error.HTTPError as error:
-            raise AssertionError(f"{path}: {error.read().decode()}") from error
-
-    def open(self, url: str) -> None:
-        self._ask("/url", {"url": url})
-
-    def run(self, script: str) -> Any:
-        return self._ask("/execute/sync", {"script": script, "args": []})
-
-    def text(self) -> str:
-        return str(self.run("return document.body.innerText"))
-
-    def look(self, width: int, colours: str) -> None:
-        metrics = {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 500}
-        self._develop("Emulation.setDeviceMetricsOverride", metrics)
-        features = [{"name": "prefers-color-scheme", "value": colours}]
-        self._develop("Emulation.setEmulatedMedia", {"features": features})
-
-    def picture(self, file: pathlib.Path) -> None:
-        file.write_bytes(b64decode(self._ask("/screenshot")))
-
-    def _develop(self, command: str, parameters: dict[str, Any]) -> None:
-        self._ask("/goog/cdp/execute", {"cmd": command, "params": parameters})
-
-
-def show(browser: Browser, page: str, answer: str) -> None:
-    """Turns to a page, whose first line answers what one came for."""
-    browser.run(f"location.hash = '{page}'")
-    await_that(
-        f"{page}: '{answer}'",
-        lambda: (
-            re.search(answer, str(browser.run("return document.querySelector('h1').innerText")))
-            is not None
-        ),
-    )
-
-
-def await_text(browser: Browser, pattern: str) -> str:
-    """Returns the first match of the pattern on the page, once there is one."""
-    found: list[str] = []
-
-    def look() -> bool:
-        found[:] = re.findall(pattern, browser.text())
-        return bool(found)
-
-    await_that(f"the text '{pattern}'", look)
-    return found[0]
 
 
 def document(console: str, name: str) -> Any:
@@ -275,7 +196,7 @@ def take_pictures(browser: Browser, pictures: Sequence[str], when: str) -> None:
                 browser.picture(directory / f"{when}-{page}-{width}-{colours}.png")
 
 
-def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
+def run(browser: Browser, tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
     with contextlib.ExitStack() as processes:
 
         def start(name: str, *command: str) -> "subprocess.Popen[bytes]":
@@ -295,10 +216,6 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
         nodes = [start_member(member) for member in range(3)]
         directories = [str(place / part) for place in places for part in ["cluster", "archive"]]
         _, console = start_console("console", *directories)
-        start("driver", "chromedriver", "--port=0")
-        port = await_line(scratch / "driver.log", r"started successfully on port (\d+)")
-        browser = Browser(f"http://127.0.0.1:{port}", scratch / "profile")
-        processes.callback(browser.close)
         browser.open(console)
         check_pages(browser)
         channel = f"aeron:ipc?alias={HOSTILE}"
@@ -333,8 +250,15 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
 
 def main(arguments: Sequence[str]) -> None:
     tern, *pictures = arguments
-    with scratch_directory("tern-console-") as scratch:
-        run(tern, pictures, scratch)
+    with (
+        scratch_directory("tern-console-") as scratch,
+        running("chromedriver", "--port=0", log=scratch / "driver.log"),
+    ):
+        port = await_line(scratch / "driver.log", r"started successfully on port (\d+)")
+        browser = Browser(f"http://127.0.0.1:{port}", scratch / "profile")
+        with contextlib.closing(browser):
+            run(browser, tern, pictures, scratch)
+            console_tasks.run(browser, tern, scratch)
 
 
 if __name__ == "__main__":
