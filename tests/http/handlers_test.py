@@ -144,6 +144,25 @@ class HandlersTest(unittest.TestCase):
         command = [str(BIN / "tern"), *left, "--endpoints", MEMBERS]
         until(lambda: subprocess.check_output(command) == b"n\n0\n")
 
+    def test_an_import_brings_its_delayed_commands(self) -> None:
+        def later(member: Server, ms: int, number: int) -> None:
+            body = {"ms": ms, "report": {"id": number, "is_paid": True}}
+            self.assertEqual(post(member.port, "commands/later", body).status, 200)
+
+        old = self.member()
+        later(old, 3_600_000, 1)
+        later(old, 2000, 2)
+        old.stop()
+        export = [str(BIN / "tern"), "store", "export", "d0", "old.db"]
+        subprocess.run(export, check=True, capture_output=True)
+        os.rename("d0", "old")
+        new = self.member()
+        later(new, 1500, 3)  # Its timer has the id of the first imported command.
+        self.assertEqual(tern("store", "import", "old.db", "--replace")[0], 0)
+        later(new, 2000, 4)
+        until(lambda: {"id": 4, "is_paid": True} in post(new.port, "queries/reports").json)
+        self.assertEqual([it["id"] for it in post(new.port, "queries/reports").json], [2, 4])
+
     def test_the_command_line(self) -> None:
         self.member()
         self.assertIn("tern call echo text=...  # Repeats.\n", tern("call")[1])

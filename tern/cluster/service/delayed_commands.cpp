@@ -88,30 +88,35 @@ class CommandsInStore final : public DelayedCommands {
 
     std::int64_t add(Command command) override {
         return table()
-            .execute(
-                "INSERT INTO tern_delayed_commands(request, caller) VALUES (?, ?) RETURNING id",
-                as_bytes(command.request), as_bytes(command.caller))
+            .execute("INSERT INTO tern_delayed_commands VALUES (NULL, ?, ?, ?) RETURNING id",
+                     as_bytes(command.request), as_bytes(command.caller), command.deadline_ns)
             .value()
             .integer();
     }
     std::optional<Command> find(std::int64_t id) override {
-        const SqlResult found =
-            table().execute("SELECT request, caller FROM tern_delayed_commands WHERE id = ?", id);
+        const SqlResult found = table().execute(
+            "SELECT request, caller, coalesce(deadline_ns, 0) FROM tern_delayed_commands WHERE id "
+            "= ?",
+            id);
         if (found.empty()) return std::nullopt;
         const SqlRow& row = found.rows.front();
-        return Command{std::string(as_text(row[0].blob())), std::string(as_text(row[1].blob()))};
+        return Command{std::string(as_text(row[0].blob())), std::string(as_text(row[1].blob())),
+                       row[2].integer()};
     }
     bool erase(std::int64_t id) override {
         return table().execute("DELETE FROM tern_delayed_commands WHERE id = ?", id).changes > 0;
     }
 
   private:
-    /// The entry that has created the table may have been undone since.
+    /// The entry that has created the table may have been undone since. Its first version has no
+    /// deadlines.
     Store& table() {
         Store& store = store_();
         store.execute(
             "CREATE TABLE IF NOT EXISTS tern_delayed_commands(id INTEGER PRIMARY KEY "
-            "AUTOINCREMENT, request BLOB NOT NULL, caller BLOB NOT NULL)");
+            "AUTOINCREMENT, request BLOB NOT NULL, caller BLOB NOT NULL, deadline_ns INTEGER)");
+        if (store.execute("SELECT * FROM tern_delayed_commands LIMIT 0").columns->size() == 3)
+            store.execute("ALTER TABLE tern_delayed_commands ADD COLUMN deadline_ns INTEGER");
         return store;
     }
 

@@ -20,11 +20,14 @@ class DelayedCommands {
     struct Command {
         std::string request;
         std::string caller;
+        std::int64_t deadline_ns = 0;  ///< Only a store keeps it, because only a store is imported.
     };
 
-    /// The timer of a command has this id plus the command's.
-    static constexpr std::int64_t kFirstTimer = std::int64_t{0x7E52} << 48;
-    static constexpr std::int64_t kMaxId = (std::int64_t{1} << 48) - 1;
+    static constexpr std::int64_t kMaxId = (std::int64_t{1} << 40) - 1;
+    /// The timer of a command has this id plus the command's. Every service sees every timer.
+    [[nodiscard]] static constexpr std::int64_t first_timer(std::int32_t service_id) {
+        return (std::int64_t{0x7E52} << 48) + (service_id * (kMaxId + 1));
+    }
 
     [[nodiscard]] static std::unique_ptr<DelayedCommands> in_memory();
     [[nodiscard]] static std::unique_ptr<DelayedCommands> in_store(std::function<Store&()> store);

@@ -25,6 +25,7 @@ void HandlerHost::start(Cluster& cluster, CallDispatcher* calls, ServiceMetrics&
     calls_ = calls;
     metrics_ = &metrics;
     delayed_ = std::move(delayed);
+    first_timer_ = DelayedCommands::first_timer(cluster.store_place().service_id);
     if (const platform::Clock* const clock = cluster.local_clock()) meter_.emplace(*clock);
 }
 
@@ -45,8 +46,20 @@ void HandlerHost::run_query(std::string_view caller, const NamedRequest& request
     }
 }
 
+/// After an import, the timer may be that of another command with the same id.
+std::optional<DelayedCommands::Command> HandlerHost::find_due(std::int64_t id) {
+    auto command = delayed_->find(id);
+    if (command && command->deadline_ns / nanos_per(cluster_->time_unit()) > cluster_->time())
+        command.reset();
+    return command;
+}
+
+void HandlerHost::forget_delayed(std::int64_t id) {
+    if (find_due(id)) delayed_->erase(id);
+}
+
 void HandlerHost::run_delayed(std::int64_t id) {
-    const auto command = delayed_->find(id);
+    const auto command = find_due(id);
     if (!command) return;
     result_.clear();
     const auto request = NamedRequest::read(as_bytes(command->request)).value_or(NamedRequest{});
@@ -69,9 +82,9 @@ void HandlerHost::check_own_command(const NamedRequest& request) const {
 }
 
 std::optional<std::int64_t> HandlerHost::command_of(std::int64_t timer) const noexcept {
-    constexpr std::int64_t kFirst = DelayedCommands::kFirstTimer;
-    if (!has_handlers() || timer < kFirst || timer - kFirst > DelayedCommands::kMaxId) return {};
-    return timer - kFirst;
+    if (!has_handlers() || timer >> 48 != first_timer_ >> 48) return {};
+    const std::int64_t id = timer - first_timer_;
+    return id > 0 && id <= DelayedCommands::kMaxId ? id : 0;
 }
 
 void HandlerHost::run(const Origin& origin, const NamedRequest& request, std::string& reply) {
@@ -105,7 +118,7 @@ void HandlerHost::run(const Origin& origin, const NamedRequest& request, std::st
     finish(ok);
     if (reply.empty()) reply = "null";
     for (const auto& [id, deadline] : timer_changes_) {
-        const std::int64_t timer = DelayedCommands::kFirstTimer + id;
+        const std::int64_t timer = first_timer_ + id;
         deadline ? cluster_->schedule_timer(timer, *deadline) : cluster_->cancel_timer(timer);
     }
 }
@@ -146,8 +159,10 @@ std::int64_t HandlerHost::schedule(std::chrono::nanoseconds delay, std::string_v
     const std::int64_t unit_ns = nanos_per(cluster_->time_unit());
     const std::int64_t units = delay.count() > 0 ? ((delay.count() - 1) / unit_ns) + 1 : 0;
     const std::int64_t now = cluster_->time();
-    const std::int64_t id = delayed_->add({std::string(request), std::string(running_->caller)});
-    timer_changes_.push_back({id, now + std::min(units, INT64_MAX - 1 - now)});
+    const std::int64_t deadline = now + std::min(units, ((INT64_MAX - 1) / unit_ns) - now);
+    const std::int64_t id =
+        delayed_->add({std::string(request), std::string(running_->caller), deadline * unit_ns});
+    timer_changes_.push_back({id, deadline});
     return id;
 }
 

@@ -36,10 +36,11 @@ class HandlerHost {
     /// `sender` is null for a command from the service. The result is valid until the next call.
     std::string_view run_command(ClientSession* sender, const NamedRequest& request);
     void run_query(std::string_view caller, const NamedRequest& request, std::string& reply);
-    /// It does nothing if the command has been cancelled.
+    // These two do nothing unless the command exists and is due.
     void run_delayed(std::int64_t id);
+    void forget_delayed(std::int64_t id);
 
-    /// Returns the id of the delayed command that a timer belongs to.
+    /// Returns the id of the delayed command that a timer belongs to, or 0 for another service's.
     [[nodiscard]] std::optional<std::int64_t> command_of(std::int64_t timer) const noexcept;
     [[nodiscard]] DelayedCommands& delayed() noexcept { return *delayed_; }
 
@@ -62,6 +63,7 @@ class HandlerHost {
         std::optional<std::int64_t> deadline;  ///< Without it, the timer is cancelled.
     };
 
+    [[nodiscard]] std::optional<DelayedCommands::Command> find_due(std::int64_t id);
     void run(const Origin& origin, const NamedRequest& request, std::string& reply);
     void record(const Origin& origin, std::string_view name, HandlerCounts::Outcome outcome);
     /// Throws Problem unless a handler would accept the request from the service itself.
@@ -74,6 +76,7 @@ class HandlerHost {
     Cluster* cluster_ = nullptr;
     CallDispatcher* calls_ = nullptr;
     ServiceMetrics* metrics_ = nullptr;
+    std::int64_t first_timer_ = 0;
     const Origin* running_ = nullptr;
     std::vector<TimerChange> timer_changes_;  // They wait until the handler has returned.
     std::string result_;

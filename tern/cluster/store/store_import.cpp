@@ -73,6 +73,7 @@ bool StoreImport::take(ConstBytes request, Database& store, FunctionRef<void()> 
         if (received_->pages().file().size() < first_.file_length) return false;
         received_->replicate_changes();
         check_tables(store);
+        read_deadlines();
         copy_own_tables(store, progress);
     } catch (const std::exception& error) {
         received_.reset();
@@ -113,10 +114,29 @@ void StoreImport::check_tables(Database& store) {
                 "the store's table {} has rows. Pass --replace to delete all that the store has",
                 name));
         }
-        if (received_ && std::ranges::count(imported, table) == 0) {
+        if (received_ && std::ranges::count(imported, table) == 0 &&
+            table[0].text() != "tern_delayed_commands") {
             throw Error(fmt::format(
                 "the file lacks the store's table {}. Add it, or pass --replace to drop it", name));
         }
+    }
+}
+
+void StoreImport::read_deadlines() {
+    deadlines_ = {};
+    const SqlResult columns =
+        received_->execute("SELECT name FROM pragma_table_info('tern_delayed_commands')");
+    if (columns.empty()) return;
+    SqlExecutor& file = received_->own_tables();
+    deadlines_ = file.execute(
+        fmt::format("SELECT id, {} FROM tern_delayed_commands",
+                    columns.rows.size() > 3 ? "CAST(deadline_ns AS INTEGER)" : "NULL"));
+    for (const SqlRow& row : deadlines_) {
+        if (!row[1].is_null()) continue;
+        throw Error(fmt::format(
+            "the delayed command {} in the file's table tern_delayed_commands has no deadline_ns. "
+            "Set that column, or delete the row",
+            row[0].integer()));
     }
 }
 

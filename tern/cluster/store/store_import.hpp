@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "tern/base/function_ref.hpp"
 #include "tern/cluster/store/database.hpp"
@@ -28,15 +29,19 @@ class StoreImport {
     /// Returns true if this was the last part, and the store has the file's content. Throws
     /// Refusal, and has then changed nothing. `progress` is called at least once for each MiB.
     bool take(ConstBytes request, Database& store, FunctionRef<void()> progress);
+    /// The id and the deadline in nanoseconds of each delayed command in the latest file.
+    [[nodiscard]] SqlResult take_deadlines() { return std::exchange(deadlines_, {}); }
 
   private:
     void add(const ImportPart& part, ConstBytes pages, Database& store);
     void check_tables(Database& store);
+    void read_deadlines();
     void copy_own_tables(Database& store, FunctionRef<void()> progress);
 
     StorePlace place_;
     std::string directory_;
     ImportPart first_;
+    SqlResult deadlines_;
     std::unique_ptr<Database> received_;
 };
 
