@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 
+#include "sim/actors/change_actor.hpp"
 #include "sim/actors/program_actor.hpp"
 #include "sim/harness/sealing.hpp"
 #include "sim/scenarios/member_options.hpp"
@@ -253,6 +254,24 @@ void retry_at_another_gateway(Run& run) {
 
 TEST(Gateway, ARetryIsAppliedOnceAfterItsGatewayAndTheLeaderAreKilled) {
     expect_to_depend_on(Fault::key_forgotten, retry_at_another_gateway);
+}
+
+TEST(Gateway, ARetryAfterAnErasureGetsNoReplyAndIsNotApplied) {
+    expect_to_depend_on(Fault::erasure_keeps_replies, [](sim::Run& run) {
+        CountingCluster members(run, 3, {}, {{"aeron.archive.segment.file.length", "64k"}});
+        NodeActor& leader = members.start();
+        SimulatedGateway gateway(members, "gateway");
+        gateway.expect(kCall, "order-1", "ada:1");
+        ChangeActor tool(run, leader.host(), leader.layout(),
+                         cluster::ControlRequest{cluster::Operation::erase});
+        tool.start();
+        run.await("the erasure", kStoryPatienceNs, [&] { return !tool.is_running(); });
+        if (tool.answer().state != cluster::ChangeState::done) run.violation(tool.answer().text);
+        for (auto& node : members.nodes) node.kill();
+        members.start();
+        gateway.expect(kCall, "order-1", "reply_lost");
+        gateway.expect(kCall, "order-2", "ada:2");
+    });
 }
 
 TEST(Gateway, ARefusalIsA422WithTheServicesReply) {

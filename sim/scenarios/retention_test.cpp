@@ -4,9 +4,11 @@
 
 #include <utility>
 
+#include "sim/actors/change_actor.hpp"
 #include "sim/scenarios/backup_options.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/consensus/retention/retention_file.hpp"
 #include "tern/cluster/log/stored_log.hpp"
 #include "tern/cluster/recording_log.hpp"
 
@@ -127,8 +129,8 @@ TEST(Retention, LetsCommandsCommitBetweenSlowDeletions) {
     });
 }
 
-TEST(Retention, LetsABackupReturnAfterItsLogWasDeleted) {
-    expect_to_depend_on(Fault::purged_past_backup_stuck, [](sim::Run& run) {
+TEST(Retention, WaitsForAKnownBackupAndLetsAForgottenOneReturn) {
+    const auto story = [](sim::Run& run) {
         Trio trio(run, keeping("1"));
         auto& host = run.world().add_host("backup");
         BackupActor backup(run, host, backup_options(trio, host));
@@ -140,16 +142,34 @@ TEST(Retention, LetsABackupReturnAfterItsLogWasDeleted) {
             });
         };
         catch_up();
+        trio.pass(3 * kNanosPerSecond);  // All members learn of the backup.
         backup.kill();
+        const auto needed =
+            fmt::format("0-{}.rec", trio.checks().history().end_position() & ~65535);
         write_log(run, trio, 400 * 1024);
         for (auto& client : trio.clients()) client->set_max_value_length(10);
+        trio.pass(5 * kNanosPerSecond);
+        for (auto& member : trio.members()) {
+            if (std::ranges::count(segment_files(member), needed) == 0)
+                return run.violation("a member deleted log that its backup lacks");
+        }
+        const auto name = with_storage(*trio.leader, [&](platform::Storage& storage) {
+            const cluster::RetentionFile file(storage,
+                                              trio.leader->node->layout().cluster_directory());
+            return std::string(file.ledger().backups().at(0).name());
+        });
+        ChangeActor tool(run, *trio.leader->host, trio.leader->node->layout(),
+                         cluster::ControlRequest{cluster::Operation::forget_backup, -1, name});
+        tool.start();
         run.await("the members to delete the start of the log", kStoryPatienceNs, [&] {
             return std::ranges::none_of(trio.members(), [](auto& member) {
                 return std::ranges::count(segment_files(member), "0-131072.rec") > 0;
             });
         });
         catch_up();
-    });
+    };
+    expect_to_depend_on(Fault::known_backup_outrun, story);
+    expect_to_depend_on(Fault::purged_past_backup_stuck, story);
 }
 
 TEST(Retention, KeepsWhatARestartNeeds) {

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstring>
+#include <utility>
 
 #include "tern/driver/huge_pages.hpp"
 #include "tern/driver/reused_pages.hpp"
@@ -48,11 +50,29 @@ class LeanPages {
         }
     }
 
+    /// Zeroes the bytes between the released pages and `to`, which everybody has consumed, so that
+    /// the last messages of a quiet stream do not stay in shared memory. It does nothing if the
+    /// previous call was less than a second ago.
+    void wipe(std::int64_t released, std::int64_t to, std::int64_t now_ns) noexcept {
+        if (!is_releasing() || to <= wiped_ || now_ns < next_wipe_ns_ || is_reusing()) return;
+        next_wipe_ns_ = now_ns + kWipeIntervalNs;
+        const std::int64_t from = std::max({std::exchange(wiped_, to), released, piece_start(to)});
+        for (std::int64_t at = from; at < to;) {
+            const std::int64_t offset = at % log_length();
+            const std::int64_t length = std::min(to - at, log_length() - offset);
+            std::memset(mapping_->bytes().data() + offset, 0, static_cast<std::size_t>(length));
+            at += length;
+        }
+    }
+
   private:
+    static constexpr std::int64_t kWipeIntervalNs = 1'000'000'000;
     static constexpr std::int64_t kPieceLength = std::int64_t{128} << 10;
 
     platform::Mapping* mapping_ = nullptr;
     std::int64_t term_length_ = 0;
+    std::int64_t wiped_ = 0;
+    std::int64_t next_wipe_ns_ = INT64_MIN;
     std::shared_ptr<const HugePages> huge_;      // may be null
     std::shared_ptr<const ReusedPages> reused_;  // may be null
 };

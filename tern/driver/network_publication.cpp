@@ -226,6 +226,12 @@ PublicationAction NetworkPublication::on_active(std::int64_t now_ns,
     }
     set_connected(has_subscribers(spies));
     counters_.publisher_position.set(producer);
+    if (const std::int64_t sent = counters_.sender_position.get(); !has_group_semantics_) {
+        lean_.wipe(std::max(released_position_, sent - log_.term_length()),
+                   std::min({acknowledged_position_.load(std::memory_order_acquire), sent,
+                             spies.any() ? spies.min : sent}),
+                   now_ns);
+    }
 
     wake_conductor();
     if (!params_.is_exclusive) check_for_blocked_publisher(now_ns, producer);

@@ -178,7 +178,7 @@ class PublicationImage {
     void set_lean_pages(const LeanPages& pages) noexcept { lean_ = pages; }
 
   private:
-    void release_read_pages(std::int64_t position) noexcept;
+    void release_read_pages(std::int64_t position, std::int64_t now_ns) noexcept;
     static constexpr std::int64_t kNever = INT64_MIN;
     static constexpr std::int64_t kNoResponseSession = INT64_MIN;
     static constexpr std::int32_t kImageRejectedCode = 13;  // TRN-8

@@ -421,7 +421,7 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns, bool acce
     if (connections_.size() > 1) ask_new_senders(acknowledgement->position, now_ns);
 
     was_leaving_ = is_leaving;
-    release_read_pages(acknowledgement->position - acknowledgement->unread_length);
+    release_read_pages(acknowledgement->position - acknowledgement->unread_length, now_ns);
     last_status_position_ = acknowledgement->position;
     overrun_threshold_ = acknowledgement->position + log_.term_length() / 2;
     status_deadline_ns_ =
@@ -432,7 +432,7 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns, bool acce
     return 1;
 }
 
-void PublicationImage::release_read_pages(std::int64_t position) noexcept {
+void PublicationImage::release_read_pages(std::int64_t position, std::int64_t now_ns) noexcept {
     // Other processes write the subscribers' positions.
     const auto within_log = [&](std::int64_t any) {
         return std::clamp(
@@ -445,6 +445,7 @@ void PublicationImage::release_read_pages(std::int64_t position) noexcept {
     if (const std::int64_t end = lean_.piece_start(position);
         end > released_position_ && !lean_.is_reusing())
         lean_.release(within_log(std::exchange(released_position_, end)), end);
+    lean_.wipe(within_log(released_position_), position, now_ns);
 }
 
 int PublicationImage::send_pending_loss(std::int64_t now_ns) {

@@ -4,6 +4,7 @@
 
 #include <cstdio>
 #include <cstring>
+#include <utility>
 
 #include "tern/base/append_format.hpp"
 #include "tern/base/duration.hpp"
@@ -31,6 +32,10 @@ void DistinctErrorLog::record(std::int64_t now_epoch_ms, std::string_view text) 
 bool DistinctErrorLog::try_record(std::int64_t now_epoch_ms, std::string_view text) {
     const std::lock_guard lock(mutex_);
     auto found = offsets_.find(text);
+    if (found != offsets_.end() &&
+        as_text(buffer_.subspan(found->second + error_log::kTextOffset, text.size())) != text) {
+        offsets_.erase(std::exchange(found, offsets_.end()));  // It has been erased.
+    }
     if (found == offsets_.end()) {
         const std::size_t length = error_log::kTextOffset + text.size();
         if (end_ > buffer_.size() || length > buffer_.size() - end_) return false;
@@ -56,6 +61,16 @@ std::string error_text(const std::exception& error) {
     const auto* const ours = dynamic_cast<const Error*>(&error);
     return ours == nullptr ? error.what()
                            : fmt::format("{} - {}", to_string(ours->severity()), ours->what());
+}
+
+void erase_error_texts(Bytes log) {
+    for_each_error(log, INT64_MIN, [&](const ErrorObservation& error) {
+        const Bytes text = log.subspan(
+            static_cast<std::size_t>(as_bytes(error.text).data() - log.data()), error.text.size());
+        std::string blank = "(erased)";
+        blank.resize(text.size(), ' ');
+        std::ranges::copy(as_bytes(blank), text.begin());
+    });
 }
 
 std::string error_report(ConstBytes log) {

@@ -93,6 +93,9 @@ int for_each_error(ConstBytes log, std::int64_t since_epoch_ms, Visit&& visit) {
     return visited;
 }
 
+/// Overwrites the text of each error. Its owner may go on recording meanwhile.
+void erase_error_texts(Bytes log);
+
 /// The log as people read it, and as it is saved (ARF-10.4); empty when there are no errors.
 [[nodiscard]] std::string error_report(ConstBytes log);
 

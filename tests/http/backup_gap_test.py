@@ -46,6 +46,14 @@ class BackupGapTest(unittest.TestCase):
         backup.await_log("up to date")
         return backup
 
+    def back_up_and_be_forgotten(self, member: Server) -> None:
+        reports = member.output().count("keep their log for the backup")
+        backup = self.back_up()
+        until(lambda: member.output().count("keep their log for the backup") > reports)
+        backup.stop()
+        name = member.await_log(r"for the backup (\S+)")[1]
+        self.assertEqual(tern(f"cluster-tool data forget-backup {name}").returncode, 0)
+
     def outrun_backup(self) -> int:
         """Returns a position that the member has deleted."""
         first = self.sql("SELECT 1")
@@ -75,7 +83,7 @@ class BackupGapTest(unittest.TestCase):
             gaps.append(self.outrun_backup())
             points[name] = self.sql(f"UPDATE t SET a = '{name}'")
             self.sql("SELECT 1")
-            self.back_up().stop()
+            self.back_up_and_be_forgotten(member)
         for name, position in points.items():
             self.assertEqual(self.exported(position), [name])
 

@@ -6,6 +6,7 @@
 
 #include "tern/client/context.hpp"
 #include "tern/cluster/cluster_member.hpp"
+#include "tern/cluster/consensus/retention/retention_plan.hpp"
 #include "tern/memory/mark_file.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -107,6 +108,7 @@ BackupContext BackupContext::from_properties(const Properties& p) {
     duration("tern.cluster.close.timeout", ctx.close_timeout_ns);
     ctx.retained_snapshots =
         static_cast<std::int32_t>(p.get_int("tern.cluster.retention.snapshots", 0, 0, INT32_MAX));
+    ctx.max_age_ns = read_max_age_ns(p, "tern.cluster.retention.age");
     adopt_own_endpoints(ctx, p);
     read_archives(ctx, p);
     return ctx;

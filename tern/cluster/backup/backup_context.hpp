@@ -20,6 +20,9 @@
 
 namespace tern::cluster {
 
+struct BucketOrders;
+struct BucketReport;
+
 /// From whom the copy may come.
 enum class BackupSource : std::uint8_t { any, leader, follower };
 /// Where the copy of the log begins when there is none yet.
@@ -76,6 +79,11 @@ struct BackupContext {
     /// The local archive's directory, from which a snapshot is read back before it replaces older
     /// data. BackupNode sets it. If it is empty, snapshots are trusted.
     std::string archive_directory{};
+    std::int32_t segment_length = 0;  ///< of that archive
+    /// The maximum age of the log and of snapshots. 0 is none.
+    std::int64_t max_age_ns = 0;
+    /// It is set if this process uploads to a bucket.
+    std::function<BucketReport(const BucketOrders&)> bucket{};
 
     /// Everything that upstream's ClusterBackup reads. Throws ConfigurationError.
     [[nodiscard]] static BackupContext from_properties(const Properties& properties);

@@ -41,15 +41,23 @@ std::vector<std::int64_t> obsolete_copies(std::span<const RecordingLogEntry> ent
 }  // namespace
 
 void BackupRetention::begin(archive::AsyncArchiveClient& archive, RecordingLog& log,
-                            std::int64_t log_recording_id) {
+                            std::int64_t log_recording_id, Expiry expiry,
+                            std::int64_t bucket_position) {
     archive_ = &archive;
     log_ = &log;
     log_recording_id_ = log_recording_id;
     objection_.clear();
-    if (count_ == 0 || !next_keep_from(INT64_MAX)) return;
-    if (directories_.archive.empty() || planted(Fault::backup_deletes_unread))
-        return begin_deleting(INT64_MAX);
+    expiry_ = expiry;
+    bucket_position_ = bucket_position;
+    for (const auto& entry : log.entries()) {
+        if (entry.is_valid_snapshot())
+            service_count_ = std::max(service_count_, entry.service_id + 1);
+    }
     try {
+        read_ages();
+        if (!next_keep_from(INT64_MAX)) return;
+        if (directories_.archive.empty() || planted(Fault::backup_deletes_unread))
+            return begin_deleting(INT64_MAX);
         assessor_.emplace(StoredLog(storage_, directories_), RestorePoint{}, [](auto...) {});
         assessor_->trust_store_pages();
     } catch (const Error& failure) {
@@ -57,16 +65,32 @@ void BackupRetention::begin(archive::AsyncArchiveClient& archive, RecordingLog& 
     }
 }
 
+void BackupRetention::read_ages() {
+    ages_.clear();
+    if (directories_.archive.empty() || (expiry_.erase_before == 0 && expiry_.before_ms == 0))
+        return;
+    const StoredLog copy(storage_, directories_);
+    ages_ = snapshot_ages(*log_, service_count_, INT64_MAX, copy.time_unit(),
+                          copy.recording().value().summary.geometry());
+    if (expiry_.before_ms == 0) return;
+    MemberDirectories oldest = directories_;
+    for (std::string& earlier : earlier_copies(storage_, oldest.cluster))
+        oldest.earlier_copy = std::move(earlier);
+    expiry_.oldest_data_ms =
+        (oldest.earlier_copy.empty() ? copy : StoredLog(storage_, oldest)).first_time_ms();
+}
+
 /// Returns nothing if there is nothing to delete.
 std::optional<std::int64_t> BackupRetention::next_keep_from(std::int64_t verified_position) const {
-    std::int32_t service_count = 0;
-    for (const auto& entry : log_->entries()) {
-        if (entry.is_valid_snapshot())
-            service_count = std::max(service_count, entry.service_id + 1);
+    std::span<const SnapshotAge> verified = ages_;
+    while (!verified.empty() && verified.front().position > verified_position)
+        verified = verified.subspan(1);
+    auto keep_from = oldest_allowed(verified, expiry_);
+    if (count_ > 0) {
+        keep_from =
+            std::max(keep_from, oldest_to_keep(snapshot_positions(*log_, service_count_),
+                                               {count_, verified_position, bucket_position_}));
     }
-    const auto keep_from =
-        oldest_to_keep(snapshot_positions(*log_, service_count),
-                       {.count = count_, .verified_position = verified_position});
     return keep_from > deleted_up_to_ ? keep_from : std::nullopt;
 }
 

@@ -23,7 +23,7 @@ class BackupRetention {
 
     /// Starts a round, if there is something to delete. The arguments must stay until cancel().
     void begin(archive::AsyncArchiveClient& archive, RecordingLog& log,
-               std::int64_t log_recording_id);
+               std::int64_t log_recording_id, Expiry expiry, std::int64_t bucket_position);
     /// Returns true when no round is in progress. Sets `refusal` if a snapshot is damaged or the
     /// archive has refused, and names in `deleted` what it has deleted.
     [[nodiscard]] bool poll(std::string& refusal, std::string& deleted);
@@ -33,9 +33,11 @@ class BackupRetention {
     }
     [[nodiscard]] bool is_reading() const { return assessor_.has_value(); }
     [[nodiscard]] RetentionState state() const;
+    [[nodiscard]] std::int64_t deleted_up_to() const noexcept { return deleted_up_to_; }
 
   private:
     [[nodiscard]] std::optional<std::int64_t> next_keep_from(std::int64_t verified_position) const;
+    void read_ages();
     void begin_deleting(std::int64_t verified_position);
 
     std::size_t count_;
@@ -44,6 +46,10 @@ class BackupRetention {
     archive::AsyncArchiveClient* archive_ = nullptr;
     RecordingLog* log_ = nullptr;
     std::int64_t log_recording_id_ = -1;
+    std::int32_t service_count_ = 0;
+    Expiry expiry_;
+    std::vector<SnapshotAge> ages_;  // only if something can expire
+    std::int64_t bucket_position_ = INT64_MAX;
     std::optional<Assessor> assessor_;  // looks for the newest snapshot that a restore could use
     std::string objection_;
     std::optional<DeletionRound> round_;

@@ -35,6 +35,10 @@ class BackupStores {
 
     /// Call it while nothing is being copied.
     void merge(const RecordingLog& log);
+    void set_thorough(bool is_thorough) noexcept { merge_.set_thorough(is_thorough); }
+    [[nodiscard]] bool has_cleared(std::int64_t position) const {
+        return merge_.has_cleared(position);
+    }
     /// Call it when snapshots or earlier copies have come or gone.
     void on_snapshots_changed() noexcept { keep_from_.reset(); }
     void close() noexcept;

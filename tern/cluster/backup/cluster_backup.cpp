@@ -13,6 +13,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/backup/backup_counters.hpp"
 #include "tern/cluster/backup/backup_files.hpp"
+#include "tern/cluster/backup/backup_reporter.hpp"
 #include "tern/cluster/backup/backup_retention.hpp"
 #include "tern/cluster/backup/backup_stores.hpp"
 #include "tern/cluster/backup/live_log_copy.hpp"
@@ -21,6 +22,7 @@
 #include "tern/cluster/backup/source_check.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/module_errors.hpp"
+#include "tern/cluster/log/erased_files.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -116,6 +118,8 @@ class ClusterBackup::Impl {
     int update_recording_log();
     void write_rows();
     int back_up();
+    [[nodiscard]] std::int64_t query_interval_ms() const;
+    void finish_erasure();
     int await_cool_down();
     void check_stalled() const;
     void follow_live_log();
@@ -129,6 +133,7 @@ class ClusterBackup::Impl {
     ModuleErrors errors_;
     BackupFiles files_;
     BackupOriginFile origin_{platform_.storage, ctx_.cluster_directory};
+    BackupReporter reporter_{ctx_, platform_};
     std::optional<client::AsyncConnect> connecting_;
     std::shared_ptr<client::Aeron> aeron_;
     BackupCounters counters_;
@@ -159,6 +164,7 @@ class ClusterBackup::Impl {
     std::vector<std::int64_t> leftovers_;  // local recordings that nobody knows of
     std::int64_t snapshots_retrieved_ = 0;
 
+    std::int64_t queried_ms_ = 0;
     std::int64_t progress_ns_ = 0;
     std::int64_t cool_down_end_ns_ = 0;
     std::int64_t mark_file_deadline_ns_ = 0;
@@ -323,6 +329,7 @@ int ClusterBackup::Impl::run() {
     }
     if (is_live_) follow_live_log();
     stores_.keep_alive();
+    reporter_.poll(*query_, is_live_ ? live_position_ : -1);
     int work = query_->poll(state_ == BackupState::backup_query && !check_);
     switch (state_) {
         case BackupState::backup_query:
@@ -363,6 +370,7 @@ void ClusterBackup::Impl::set_state(BackupState next) {
     if (next == BackupState::update_recording_log) check_.reset();
     if (next != BackupState::backup_query) return;
     query_->begin();
+    reporter_.on_query();
     if (ctx_.listener.on_query) ctx_.listener.on_query();
 }
 
@@ -593,9 +601,13 @@ int ClusterBackup::Impl::update_recording_log() {
     write_rows();
     stores_.on_snapshots_changed();  // The next merge waits for the round that begins here.
     snapshots_.reset();
-    retention_.begin(*local_, files_.make_recording_log(), copy_id_);
-    counters_.at(BackupCounter::query_deadline)
-        .set(platform_.clock.epoch_ms() + ctx_.interval_ns / kNanosPerMilli);
+    const RetentionLedger& ledger = reporter_.ledger();
+    retention_.begin(*local_, files_.make_recording_log(), copy_id_,
+                     {ledger.is_erasing() ? ledger.points().erase_before : 0,
+                      expiry_time_ms(reporter_.cautious_epoch_ms(), ctx_.max_age_ns)},
+                     reporter_.bucket_position());
+    queried_ms_ = platform_.clock.epoch_ms();
+    counters_.at(BackupCounter::query_deadline).set(queried_ms_ + query_interval_ms());
     set_state(BackupState::backing_up);
     return 1;
 }
@@ -647,14 +659,38 @@ int ClusterBackup::Impl::back_up() {
     if (!deleted.empty() && ctx_.listener.on_deleted) ctx_.listener.on_deleted(deleted);
     if (!refusal.empty()) errors_.event("old data cannot be deleted yet, because " + refusal);
     try {
+        stores_.set_thorough(reporter_.ledger().is_erasing() || ctx_.max_age_ns > 0);
         stores_.merge(files_.make_recording_log());
     } catch (const Error& failure) {
         errors_.event(failure.what());
     }
     counters_.at(BackupCounter::retention).set(std::to_underlying(retention_.state()));
-    if (platform_.clock.epoch_ms() <= counters_.at(BackupCounter::query_deadline).get()) return 0;
+    const std::int64_t now_ms = platform_.clock.epoch_ms();
+    const bool is_erasing = reporter_.ledger().is_erasing();
+    if (now_ms <= counters_.at(BackupCounter::query_deadline).get() &&
+        (!is_erasing || now_ms <= queried_ms_ + kMillisPerSecond) && !reporter_.has_lost_session())
+        return 0;
+    if (is_erasing) finish_erasure();
     set_state(BackupState::backup_query);
     return 1;
+}
+
+/// Whatever is to be deleted needs a later snapshot first, and only a query finds one.
+std::int64_t ClusterBackup::Impl::query_interval_ms() const {
+    const std::int64_t interval_ms = ctx_.interval_ns / kNanosPerMilli;
+    const std::int64_t age_ns = reporter_.shortest_age_ns();
+    return age_ns > 0 ? std::min(interval_ms, cut_interval_ms(age_ns)) : interval_ms;
+}
+
+void ClusterBackup::Impl::finish_erasure() {
+    const std::int64_t point = reporter_.ledger().points().erase_before;
+    if (retention_.deleted_up_to() < point || !stores_.has_cleared(retention_.deleted_up_to()) ||
+        holds_data_before(platform_.storage, {ctx_.cluster_directory, ctx_.archive_directory},
+                          point))
+        return;
+    reporter_.on_erased();
+    if (ctx_.listener.on_deleted)
+        ctx_.listener.on_deleted(fmt::format("everything before position {}", point));
 }
 
 // --- beginning anew

@@ -90,7 +90,11 @@ PageSource MemberQuery::page_source() {
             ctx_.progress_timeout_ns};
 }
 
-/// The PageRequest behind the query says that this backup can copy a store.
+void MemberQuery::send_report(const BackupRecord& record) {
+    static_cast<void>(send(BackupReport{std::as_bytes(std::span(&record, 1))}));
+}
+
+/// The messages behind the query say that this backup can copy a store, and sends reports.
 bool MemberQuery::send_query() {
     const auto response_channel = subscription_.get()->try_resolve_channel_endpoint_port();
     if (!response_channel) return false;
@@ -99,6 +103,9 @@ bool MemberQuery::send_query() {
                                  : std::vector<std::byte>();
     const auto id = aeron_.next_correlation_id();
     std::vector<std::byte> trailer;
+    std::vector<std::byte> report;
+    encode_into(trailer, PageRequest{});
+    std::ranges::copy(encode_into(report, BackupReport{}), std::back_inserter(trailer));
     inbox_.forget_notice();
     if (!send(msg::BackupQuery{.correlation_id = id,
                                .response_stream_id = ctx_.consensus_stream_id,
@@ -106,7 +113,7 @@ bool MemberQuery::send_query() {
                                .log_position = INT64_MAX,
                                .response_channel = *response_channel,
                                .encoded_credentials = credentials},
-              encode_into(trailer, PageRequest{}))) {
+              trailer)) {
         return false;
     }
     pending_id_ = id;
@@ -134,6 +141,8 @@ void MemberQuery::on_message(ConstBytes message) {
             return with.operator()<msg::Challenge>([&](const auto& m) { on_challenge(m); });
         case msg::SessionEvent::kId:
             return with.operator()<msg::SessionEvent>([&](const auto& m) { on_event(m); });
+        case BackupOrders::kId:
+            return with.operator()<BackupOrders>([&](const auto& m) { orders_ = m; });
         default:
             inbox_.on_message(message);
     }
@@ -222,6 +231,7 @@ void MemberQuery::leave_current() {
     publication_.close();
     pending_id_ = -1;
     answer_.reset();
+    orders_.reset();
 }
 
 }  // namespace tern::cluster

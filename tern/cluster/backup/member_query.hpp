@@ -18,6 +18,7 @@
 #include "tern/client/async_resource.hpp"
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/backup/backup_context.hpp"
+#include "tern/cluster/backup/backup_record.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/store/checkpoint/page_fetch.hpp"
 #include "tern/platform/platform.hpp"
@@ -48,6 +49,11 @@ class MemberQuery {
     }
     /// Reaches the member that has answered last. It lasts as long as this object.
     [[nodiscard]] PageSource page_source();
+    /// The latest that the member has sent, once.
+    [[nodiscard]] std::optional<BackupOrders> take_orders() {
+        return std::exchange(orders_, std::nullopt);
+    }
+    void send_report(const BackupRecord& record);
     /// Who has not answered, once; else empty.
     [[nodiscard]] std::string take_notice() { return std::exchange(notice_, {}); }
     /// The member that was asked last: it is not the right one.
@@ -83,6 +89,7 @@ class MemberQuery {
     std::int64_t query_ns_ = 0;  // when it was begun to ask the current one
     std::int64_t pending_id_ = -1;
     std::optional<BackupAnswer> answer_;
+    std::optional<BackupOrders> orders_;
     ClusterIdentity identity_;
     PageInbox inbox_;
     std::string refusal_;  // heard, and thrown when the message is done with

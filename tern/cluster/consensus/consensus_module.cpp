@@ -77,6 +77,7 @@ class ConsensusModule::Impl {
     void check_services_have_log();
     void report_each_second();
     void save_committed_position();
+    void drive_bucket();
     void refresh_spare();
     [[nodiscard]] std::optional<StatusExchange::OwnLog> own_log() const;
     [[nodiscard]] RecoveryStage recovery_stage() const;
@@ -156,7 +157,8 @@ class ConsensusModule::Impl {
                          core_.fitness.space(),
                          core_.log_extent,
                          integrity_.scrubber(),
-                         stores_};
+                         stores_,
+                         core_.retention};
     BackupSessions backups_{core_, retention_};
     Requests outside_requests_{core_, leader_, backups_, readers_};
     NodeRequests requests_{core_};
@@ -188,7 +190,8 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
                 peer.describe()));
         }
         if (exchange_.on_message(message) || configurations_.on_message(message) ||
-            pages_.on_message(message) || core_.revocations.on_message(message))
+            pages_.on_message(message) || core_.revocations.on_message(message) ||
+            core_.retention.on_message(message))
             return;
         if (!core_.is_single_member()) member_messages_.on_message(message);
     };
@@ -407,6 +410,7 @@ int ConsensusModule::Impl::slow_tick() {
         if (election_ == nullptr && !fetch_.is_copying()) cleanup_.poll();
     }
     publish_standing();
+    if (core_.ctx.bucket) drive_bucket();
     refresh_spare();
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);
@@ -465,6 +469,23 @@ void ConsensusModule::Impl::report_each_second() {
     const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
     if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
     save_committed_position();
+    try {
+        core_.retention.announce();
+    } catch (const platform::StorageError& failure) {
+        core_.errors.report(failure);
+    }
+}
+
+/// A snapshot whose outcomes a quorum has not confirmed, or has outvoted, must not reach the
+/// bucket.
+void ConsensusModule::Impl::drive_bucket() {
+    const auto committed = core_.committed_log();
+    const bool may_supply =
+        core_.is_single_member() || core_.conditions.may(rules::Permission::supply);
+    core_.retention.drive_bucket(
+        committed ? committed->position.value() : -1,
+        may_supply ? std::min(core_.reports.certain_until(), core_.latest_snapshot_position())
+                   : -1);
 }
 
 /// A failure is no reason for an election, or against one.

@@ -8,6 +8,7 @@
 #include "tern/client/context.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/access/event_rights.hpp"
+#include "tern/cluster/consensus/retention/retention_plan.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/memory/mark_file.hpp"
 
@@ -92,6 +93,8 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
         p.get_int("tern.cluster.log.format", kLogFormat, kPreviousLogFormat, kLogFormat));
     ctx.snapshot_log_length = p.get_size("tern.cluster.snapshot.log.length", 0, 0, INT64_MAX);
     ctx.retained_snapshots = get_i32(p, "tern.cluster.retention.snapshots", 0, 0);
+    ctx.max_age_ns = read_max_age_ns(p, "tern.cluster.retention.age");
+    ctx.max_event_age_ns = read_max_age_ns(p, "tern.cluster.retention.events.age");
     ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 1, 0);
     ctx.time_unit =
         time_unit_of(p.get("aeron.cluster.clock", "io.aeron.cluster.MillisecondClusterClock"));
@@ -279,7 +282,7 @@ void ConsensusModuleContext::validate() const {
     require(!replication_channel.empty(), "replicationChannel must be set");
     require(service_count > 0,
             "zero services are only supported when ConsensusModuleExtension is enabled");
-    require(retained_snapshots <= 0 || scrub_bytes_per_second > 0,
+    require((retained_snapshots <= 0 && max_age_ns == 0) || scrub_bytes_per_second > 0,
             "tern.cluster.retention.snapshots needs a tern.cluster.scrub.rate above 0, because a "
             "snapshot replaces older data only after it has been read back");
 }

@@ -32,6 +32,9 @@ class WrittenPublications;
 
 namespace tern::cluster {
 
+struct BucketOrders;
+struct BucketReport;
+
 /// Whether a principal may do something: `action_id` is a template id of schema 111 (CLF-18.3),
 /// `type` the kind of an admin request.
 using AuthorisationService = std::function<bool(
@@ -203,6 +206,9 @@ struct ConsensusModuleContext {
     bool is_saving_read_only = false;
     /// The member keeps this many snapshots, and the log from the oldest of them. 0 keeps all.
     std::int32_t retained_snapshots = 0;
+    /// The maximum age of the log and of snapshots, and that of acknowledged events. 0 is none.
+    std::int64_t max_age_ns = 0;
+    std::int64_t max_event_age_ns = 0;
     /// How fast and how often a member of several reads its data back. A rate of 0 turns that off.
     std::int64_t scrub_bytes_per_second = 16 * 1024 * 1024;
     std::int64_t scrub_interval_ns = 7 * 24 * 3'600'000'000'000;
@@ -227,6 +233,8 @@ struct ConsensusModuleContext {
     std::function<bool()> lacks_shared_memory{};
     /// Returns true while the member's gateway cannot use tern.http.client.ca.file.
     std::function<bool()> has_faulty_http_authority{};
+    /// It is set if this process uploads to a bucket.
+    std::function<BucketReport(const BucketOrders&)> bucket{};
     /// The driver shares these two.
     std::shared_ptr<memory::UnreadImages> unread_images{};
     std::shared_ptr<memory::WrittenPublications> written_publications{};

@@ -193,6 +193,13 @@ std::optional<std::int64_t> LogPublisher::append_outcome_entry(const OutcomeEntr
     return append(entry);
 }
 
+bool LogPublisher::append_padding() {
+    const auto result =
+        publication_->append_padding(publication_->max_message_length() - kDataHeaderLength);
+    check(result, *publication_);
+    return result > 0;
+}
+
 bool LogPublisher::append_changes(ConstBytes entry, std::int64_t timestamp) {
     return (fence_format_ >= kChangesFormat || append_fence(timestamp, kChangesFormat)) &&
            append_bytes(entry);

@@ -80,6 +80,8 @@ class LogPublisher {
     [[nodiscard]] bool ensure_fence(std::int64_t timestamp);
     [[nodiscard]] bool append_fence(std::int64_t timestamp, std::int32_t format);
     std::optional<std::int64_t> append_outcome_entry(const OutcomeEntry& entry);
+    /// Advances the log by the length of the longest message. Returns false under back pressure.
+    [[nodiscard]] bool append_padding();
     /// Appends an encoded ChangeEntry, after a fence if it needs one.
     [[nodiscard]] bool append_changes(ConstBytes entry, std::int64_t timestamp);
 

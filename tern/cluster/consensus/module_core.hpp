@@ -25,6 +25,7 @@
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/replication/follower_log.hpp"
 #include "tern/cluster/consensus/replication/log_recording.hpp"
+#include "tern/cluster/consensus/retention/retention_exchange.hpp"
 #include "tern/cluster/consensus/rules/term_state.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
@@ -71,6 +72,7 @@ class ModuleCore : public ReplicaState {
     Confirmations confirmations{*this, links};
     OutcomeLog outcomes{*this, standing, confirmations};
     Revocations revocations{*this, standing, links};
+    RetentionExchange retention{*this, standing, log_extent, links};
 
     // These exist from the election in which the member takes a role until the next one begins.
     std::optional<LogRecording> recording;

@@ -17,7 +17,7 @@ constexpr std::size_t kMaxKnownRequests = 32;
 constexpr std::int64_t kLastAnswerNs = 500 * kNanosPerMilli;
 
 /// In the order of Operation.
-constexpr std::array<std::string_view, 15> kOperationTexts{"raise the cluster's level",
+constexpr std::array<std::string_view, 17> kOperationTexts{"raise the cluster's level",
                                                            "add member {0} ({1:.200})",
                                                            "promote member {0}",
                                                            "remove member {0}",
@@ -31,7 +31,9 @@ constexpr std::array<std::string_view, 15> kOperationTexts{"raise the cluster's 
                                                            "move member {0} to {1:.200}",
                                                            "set {2} to {1:.200}",
                                                            "try the schema of service version {0}",
-                                                           "revoke {1:.255}"};
+                                                           "revoke {1:.255}",
+                                                           "erase the history",
+                                                           "forget the backup {1:.255}"};
 
 std::string describe_action(Operation operation, std::int64_t number, std::string_view text = {}) {
     const auto limit = static_cast<std::size_t>(number);
@@ -70,6 +72,10 @@ ChangeAnswer ControlDispatcher::on_request(const ControlRequest& request, std::s
             return leader_.set_limit(request);
         case Operation::revoke:
             return leader_.revoke(request.endpoints);
+        case Operation::erase:
+            return leader_.erase(request.id);
+        case Operation::forget_backup:
+            return leader_.forget_backup(request.endpoints);
         default:
             return leader_.change_membership(request);
     }

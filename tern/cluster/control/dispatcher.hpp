@@ -31,6 +31,8 @@ class LeaderControls {
     virtual ChangeAnswer raise_version(const ControlRequest& request) = 0;
     virtual ChangeAnswer set_limit(const ControlRequest& request) = 0;
     virtual ChangeAnswer revoke(const std::string& name) = 0;
+    virtual ChangeAnswer erase(std::int64_t request_id) = 0;
+    virtual ChangeAnswer forget_backup(const std::string& name) = 0;
     virtual void log(const std::string& line) = 0;
 };
 

@@ -24,6 +24,8 @@ class Dispatcher : public ::testing::Test, public LeaderControls {
     ChangeAnswer raise_version(const ControlRequest& /*request*/) override { return {}; }
     ChangeAnswer set_limit(const ControlRequest& /*request*/) override { return {}; }
     ChangeAnswer revoke(const std::string& /*name*/) override { return {}; }
+    ChangeAnswer erase(std::int64_t /*request_id*/) override { return {}; }
+    ChangeAnswer forget_backup(const std::string& /*name*/) override { return {}; }
     void log(const std::string& line) override { lines_.push_back(line); }
 
     ChangeState ask(Operation operation, std::int64_t id = 1) {

@@ -28,7 +28,9 @@ enum class Operation : std::uint8_t {
     move,
     set_limit,
     try_version,  ///< a dry run of the schema scripts up to a service version
-    revoke
+    revoke,
+    erase,
+    forget_backup
 };
 
 [[nodiscard]] constexpr bool stops_cluster(Operation operation) {
@@ -39,7 +41,7 @@ enum class Operation : std::uint8_t {
 struct ControlRequest {
     Operation operation = Operation::snapshot;
     std::int32_t number = -1;  ///< a member's id, a service version, or an index of kLimits
-    std::string endpoints{};   ///< of a member to add, a limit's new value, or a name to revoke
+    std::string endpoints{};   ///< of a member to add, a limit's new value, or a name
     std::int64_t id = -1;      ///< random, and the same in each repetition
 };
 

@@ -64,8 +64,10 @@ struct Requests::Request {
     std::int64_t log_position = INT64_MAX;     // a query's
     std::vector<RecordingLogEntry> rows = {};  // a standby's snapshot
     std::vector<std::byte> message = {};       // an operator's request
-    bool copies_stores = false;                // a backup's, like the next
-    std::optional<PageSupply> pages = {};      // once its query has been answered
+    bool copies_stores = false;                // a backup's, like the rest
+    bool sends_reports = false;
+    bool is_answered = false;
+    std::optional<PageSupply> pages = {};
 };
 
 /// What an authenticator may do to a request while it is asked about it.
@@ -129,6 +131,9 @@ bool Requests::on_message(ConstBytes message, const client::Header& header) {
             return !leader_ || take<OperatorRequest>(message, header);
         case PageRequest::kId:
             return on_page_request(message, header);
+        case BackupReport::kId:
+            on_backup_report(message, header);
+            return true;
         case msg::ChallengeResponse::kId:
             on_challenge_response(message, header);
             return true;
@@ -156,7 +161,7 @@ bool Requests::take(ConstBytes message, const client::Header& header) {
     };
     if (std::ranges::any_of(requests_, is_same)) return true;
     std::erase_if(requests_, [&](const RequestPtr& other) {
-        return other->pages && is_from(other->session, header);
+        return other->is_answered && is_from(other->session, header);
     });
     // Readers have a limit of their own, so that they cannot crowd out backups and operators.
     const bool is_reader = Message::kId == ReaderConnect::kId;
@@ -180,7 +185,10 @@ bool Requests::take(ConstBytes message, const client::Header& header) {
     }
     if (Message::kId == msg::BackupQuery::kId) {
         const auto end = std::min(message.size(), wire::encoded_length(*decoded));
-        request->copies_stores = wire::decode<PageRequest>(message.subspan(end)).has_value();
+        const auto pages = wire::decode<PageRequest>(message.subspan(end));
+        request->copies_stores = pages.has_value();
+        request->sends_reports = pages && wire::decode<BackupReport>(message.subspan(std::min(
+                                              message.size(), end + wire::encoded_length(*pages))));
     }
     if constexpr (requires { decoded->snapshots; }) {
         auto entries = backups_.read_notice(*decoded);
@@ -268,6 +276,23 @@ bool Requests::on_page_request(ConstBytes message, const client::Header& header)
     return true;
 }
 
+void Requests::on_backup_report(ConstBytes message, const client::Header& header) {
+    const auto report = wire::decode<BackupReport>(message);
+    for (const auto& request : requests_) {
+        if (report && request->is_answered && is_from(request->session, header))
+            send_orders(*request, report->record);
+    }
+}
+
+/// The backup repeats its report, so orders that cannot be sent now are dropped.
+void Requests::send_orders(Request& request, ConstBytes record) {
+    request.session.time_of_last_activity_ns = core_.now_ns();
+    std::vector<std::byte> orders;
+    encode_into(orders, core_.retention.on_report(record));
+    if (auto* const response = request.session.connected_response())
+        egress_.offer(*response, orders);
+}
+
 int Requests::supply_pages() {
     int sent = 0;
     std::erase_if(requests_, [&](const RequestPtr& request) {
@@ -347,7 +372,7 @@ bool Requests::advance(Request& request, const ClusterNow& now, bool may_serve) 
     const bool is_late =
         now.monotonic_ns > session.time_of_last_activity_ns + core_.ctx.session_timeout_ns;
     if (is_late && !session.response.is_pending()) return true;
-    if (!is_connected || request.pages) return false;
+    if (!is_connected || request.is_answered) return false;
     if (session.state == State::rejected) return tell_rejection(request);
     if (!may_serve && !is_served_in_any_state(request.template_id)) return false;
     if (session.state == State::connecting) session.state = State::connected;
@@ -431,9 +456,11 @@ bool Requests::answer_backup(Request& request) {
                "this backup cannot copy a service's store. Use `tern backup` of Tern 1.1 or later");
         return false;
     }
+    if (request.sends_reports) send_orders(request, {});
     if (!backups_.answer_query(request.session, request.log_position)) return false;
     if (has_store) request.pages.emplace(core_.platform, core_.files.directory());
-    return !has_store;
+    request.is_answered = true;
+    return !has_store && !request.sends_reports;
 }
 
 bool Requests::is_authorised(const Request& request) const {

@@ -1,8 +1,8 @@
 #pragma once
 // Authenticates and routes the requests of everybody who is neither a member nor a client with a
 // session: backups and standbys (CON-8.8), `tern status`, operators and readers. Each request is
-// authenticated as a client is, authorised by its template id, and answered once. A backup of a
-// store keeps its session while it fetches pages (STO-7).
+// authenticated as a client is, authorised by its template id, and answered once. Tern's backup
+// keeps its session while it fetches pages (STO-7) or reports its position (ERA-1).
 //
 // A request that cannot be answered yet is tried again until the session timeout. During an
 // election, those of backups and standbys are dropped, as in Aeron. Only the leader answers
@@ -54,6 +54,8 @@ class Requests {
     bool take(ConstBytes message, const client::Header& header);
     void on_challenge_response(ConstBytes message, const client::Header& header);
     bool on_page_request(ConstBytes message, const client::Header& header);
+    void on_backup_report(ConstBytes message, const client::Header& header);
+    void send_orders(Request& request, ConstBytes record);
     void connect(Request& request);
     bool poll_response(Request& request, std::int64_t now_ns);
     bool advance(Request& request, const ClusterNow& now, bool may_serve);

@@ -72,6 +72,8 @@ LogEntry outcome_entry(const OutcomeEntry& entry) {
             return action({{"action", "UNDO_RULE"}, {"version", entry.value}});
         case OutcomeEntry::Kind::undone:
             return action({{"action", "UNDONE"}, {"command", entry.value}});
+        case OutcomeEntry::Kind::erase:
+            return action({{"action", entry.value == 0 ? "ERASE" : "EXPIRE_EVENTS"}});
         case OutcomeEntry::Kind::window_end:
             return action({{"action", "WINDOW_END"}});
         case OutcomeEntry::Kind::verdict: {

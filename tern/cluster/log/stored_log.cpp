@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/duration.hpp"
 #include "tern/cluster/log/log_entry.hpp"
 #include "tern/cluster/service/data_directory.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
@@ -177,6 +178,18 @@ TimeUnit StoredLog::time_unit() const {
         }
     }
     return TimeUnit::milliseconds;
+}
+
+std::int64_t StoredLog::first_time_ms() const {
+    std::int64_t first = INT64_MAX;
+    if (const auto all = snapshots(kConsensusModuleServiceId); !all.empty())
+        first = all.back().timestamp;
+    if (recording_) {
+        StoredMessageReader reader(*storage_, *recording_, start() + 1);
+        if (const auto entry = reader.next())
+            first = std::min(first, decode_log_entry(entry->bytes).timestamp.value_or(first));
+    }
+    return first == INT64_MAX ? first : first / (kNanosPerMilli / nanos_per(time_unit()));
 }
 
 StoredLogReader::StoredLogReader(StoredLog log, std::int64_t from)

@@ -33,6 +33,9 @@ struct MemberDirectories {
     /// The cluster is known to have no other member, so nobody can replace an entry.
     bool is_single_member = false;
     std::string earlier_copy = {};  ///< Its recording.log stands in for the cluster directory's.
+    /// They are a temporary copy of a bucket, whose objects were authenticated as they arrived.
+    bool is_download = false;
+    std::string cut_short = {};  ///< why the log ends before its source's does, if it does
 
     [[nodiscard]] const std::string& of_recording_log() const noexcept {
         return earlier_copy.empty() ? cluster : earlier_copy;
@@ -70,6 +73,8 @@ class StoredLog {
     [[nodiscard]] std::vector<RecordingLogEntry> snapshots(std::int32_t service_id) const;
     /// Reads the first entry of a term, or a snapshot. Milliseconds if neither can be read.
     [[nodiscard]] TimeUnit time_unit() const;
+    /// The time of the first entry or snapshot, or INT64_MAX if there is none.
+    [[nodiscard]] std::int64_t first_time_ms() const;
     [[nodiscard]] const std::vector<std::string>& warnings() const noexcept { return warnings_; }
 
   private:

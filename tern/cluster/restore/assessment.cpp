@@ -228,6 +228,8 @@ void Assessor::check_own_records() {
         plan.losses.push_back(fmt::format(
             "that point lies in a gap of the backup, which begins at position {}", end));
     }
+    if (!directories.cut_short.empty() && point_.before_position > end + 1)
+        plan.losses.push_back(directories.cut_short);
     const RecordingLog index(source_.storage(), directories.of_recording_log(),
                              RecordingLog::Open::read_only, 0);
     const auto* term = index.find_last_term();

@@ -10,14 +10,23 @@
 
 namespace tern::cluster {
 
+/// Returns what a copy needs: the layout, the channels and the start position.
+[[nodiscard]] archive::RecordingDescriptor describe_recording(platform::Storage& storage,
+                                                              const StoredRecording& source);
+
 class RecordingCopy {
   public:
-    /// Adds a recording that starts at `from` to the catalog of `directory`.
+    /// Adds a recording like `model` to the catalog of `directory`.
     RecordingCopy(platform::Platform platform, archive::Catalog& catalog,
-                  const std::string& directory, const StoredRecording& source, std::int64_t from);
+                  const std::string& directory, archive::RecordingDescriptor model,
+                  bool syncs = true);
 
+    [[nodiscard]] std::int64_t position() const noexcept { return writer_.position(); }
     /// It does not verify the source's checksums.
-    void copy_up_to(std::int64_t end, const std::function<void(std::int64_t bytes)>& on_progress);
+    void copy_up_to(const StoredRecording& source, std::int64_t end,
+                    const std::function<void(std::int64_t bytes)>& on_progress);
+    /// Appends whole frames, of which padding has only its header.
+    void write_all(ConstBytes frames);
     /// Appends a message that fits one frame.
     void append(ConstBytes message);
     /// The position at which a message of this length would end if it were appended now.
@@ -26,12 +35,11 @@ class RecordingCopy {
     std::int64_t finish();
 
   private:
-    void write_frames(ConstBytes block);
+    std::size_t write_frames(ConstBytes block);
     [[nodiscard]] std::int64_t rest_of_term() const;
 
     platform::Platform platform_;
     archive::Catalog& catalog_;
-    const StoredRecording& source_;
     archive::RecordingSummary summary_;
     archive::RecordingWriter writer_;
 };

@@ -7,6 +7,7 @@
 #include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/store/checkpoint/checkpoint_copy.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
+#include "tern/platform/in_parallel.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
 namespace tern::cluster {
@@ -53,10 +54,12 @@ std::vector<std::int64_t> copy_restored_parts(platform::Platform platform, const
                              platform);
     std::vector<std::int64_t> ids;
     for (const auto& part : plan.parts) {
-        RecordingCopy copy(platform, catalog, directory, part.recording, part.from);
+        archive::RecordingDescriptor model = describe_recording(platform.storage, part.recording);
+        model.start_position = part.from;
+        RecordingCopy copy(platform, catalog, directory, std::move(model));
         std::int64_t done = 0;
         const auto batch = ids.empty() ? plan.shortened_batch : std::nullopt;
-        copy.copy_up_to(batch ? batch->begin : part.to, [&](std::int64_t bytes) {
+        copy.copy_up_to(part.recording, batch ? batch->begin : part.to, [&](std::int64_t bytes) {
             progress("copying", done += bytes, part.to - part.from);
         });
         if (batch) copy.append(as_bytes(batch->bytes));
@@ -106,6 +109,37 @@ void copy_restored_store(const RestorePlan::Store& store, const std::string& clu
     }
 }
 
+/// A download has all pages in its base file. They are verified while that is being synced.
+void move_restored_store(const RestorePlan::Store& store, const std::string& cluster_directory,
+                         const RestoreProgress& progress) {
+    constexpr int kPagesPerStep = 256;
+    constexpr std::int64_t kSlices = 8;
+    auto& storage = store.directory.storage();
+    const StoreDirectory target(storage, cluster_directory, store.directory.service_id());
+    target.create();
+    storage.rename(store.directory.base_path(), target.base_path());
+    const std::int64_t length = storage.file_size(target.base_path());
+    std::mutex mutex;
+    std::int64_t done = 0;
+    platform::in_parallel(storage, kSlices + 1, kSlices + 1, [&](std::size_t job) {
+        if (job == kSlices)
+            return storage.open(target.base_path(), platform::Access::read_write)->sync(true);
+        const auto start_of = [&](std::size_t slice) {
+            const auto address = length / std::int64_t{kStorePageLength} *
+                                 static_cast<std::int64_t>(slice) / kSlices;
+            return slice == kSlices ? TreePlace{}.end() : static_cast<PageAddress>(address);
+        };
+        for (CheckpointCopy check(target, store.checkpoint, kZeroPageHash, start_of(job));
+             check.progress() < start_of(job + 1);) {
+            const int pages = check.verify(kPagesPerStep);
+            const std::lock_guard lock(mutex);
+            done += pages * std::int64_t{kStorePageLength};
+            progress("verifying the store", std::min(done, length), length);
+        }
+    });
+    target.commit(store.checkpoint);
+}
+
 void list_restored_parts(RecordingLog log, const RestorePlan& plan,
                          const std::vector<std::int64_t>& ids) {
     log.add_checksums();
@@ -133,6 +167,10 @@ void check_restore_target(const StoredLog& source, const std::string& directory)
                 fmt::format("{} lies inside the source; name another directory", directory));
         }
     }
+    check_restore_target(storage, directory);
+}
+
+void check_restore_target(platform::Storage& storage, const std::string& directory) {
     if (!storage.exists(directory)) return;
     if (!storage.is_directory(directory) ||
         std::ranges::any_of(storage.list(directory),
@@ -143,6 +181,14 @@ void check_restore_target(const StoredLog& source, const std::string& directory)
     }
 }
 
+void mark_as_restoring(platform::Storage& storage, const std::string& directory) {
+    const auto cluster = platform::join_path(directory, kClusterSubdirectory);
+    storage.create_directories(cluster, platform::Visibility::shared);
+    (void)storage.create(platform::join_path(cluster, kRestoreMarkerFileName),
+                         {.exclusive = false});
+    storage.sync_directory(cluster);
+}
+
 ClusterIdentity restore(platform::Platform platform, const RestorePlan& plan,
                         const std::string& directory, const RestoreProgress& progress,
                         const std::function<void()>& complete) {
@@ -150,16 +196,15 @@ ClusterIdentity restore(platform::Platform platform, const RestorePlan& plan,
     const auto cluster = platform::join_path(directory, kClusterSubdirectory);
     const auto archive = platform::join_path(directory, kArchiveSubdirectory);
     const auto marker = platform::join_path(cluster, kRestoreMarkerFileName);
-    storage.create_directories(cluster, platform::Visibility::shared);
-    (void)storage.create(marker, {});
-    storage.sync_directory(cluster);
+    mark_as_restoring(storage, directory);
     storage.create_directories(archive, platform::Visibility::shared);
 
     const auto ids = copy_restored_parts(platform, plan, archive, progress);
     for (std::size_t i = 0; i < ids.size(); ++i)
         verify_restored_part(storage, plan.parts[i], find_recording(storage, archive, ids[i]),
                              progress);
-    for (const auto& store : plan.stores) copy_restored_store(store, cluster, progress);
+    for (const auto& store : plan.stores)
+        (plan.moves_stores ? move_restored_store : copy_restored_store)(store, cluster, progress);
     list_restored_parts(
         {storage, cluster, RecordingLog::Open::create_or_read_write, kRestoreSyncLevel}, plan, ids);
     const auto identity = accept_loss(platform, cluster);

@@ -9,6 +9,9 @@ namespace tern::cluster {
 
 /// Throws unless `directory` is missing or empty, and lies outside the source.
 void check_restore_target(const StoredLog& source, const std::string& directory);
+void check_restore_target(platform::Storage& storage, const std::string& directory);
+/// Keeps members from starting in the directory until restore() has completed it.
+void mark_as_restoring(platform::Storage& storage, const std::string& directory);
 
 /// Copies what the plan keeps, closes its sessions, and reads the copy back. No member starts from
 /// the directory until `complete` has returned too. Returns the new cluster's identity.

@@ -16,8 +16,11 @@ void RestorePlan::Part::add(const StoredMessage& message) {
 
 RestorePlan plan_restore(const StoredLog& source, RestorePoint point,
                          const RestoreProgress& progress, bool accepts_loss) {
-    Assessment assessment = Assessor(source, point, progress).finish();
+    Assessor assessor(source, point, progress);
+    if (source.directories().is_download) assessor.trust_store_pages();
+    Assessment assessment = assessor.finish();
     RestorePlan& plan = assessment.intact;
+    plan.moves_stores = source.directories().is_download;
     const auto& log = plan.parts.front();
     if (!plan.losses.empty() && !accepts_loss) {
         throw Error(fmt::format("{}. Restore from another copy, or keep the {}--accept-loss",
@@ -29,7 +32,7 @@ RestorePlan plan_restore(const StoredLog& source, RestorePoint point,
     const bool wants_point =
         point.before_position != INT64_MAX || point.before_epoch_ms != INT64_MAX;
     if (wants_point && !assessment.has_point && !assessment.has_hole &&
-        source.directories().earlier_copy.empty()) {
+        source.directories().earlier_copy.empty() && source.directories().cut_short.empty()) {
         throw Error(
             fmt::format("the log ends before that point, at position {}. To restore all of it, "
                         "leave out --before",

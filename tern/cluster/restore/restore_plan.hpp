@@ -41,6 +41,7 @@ struct RestorePlan {
     std::optional<CopiedMessage> shortened_batch;
     std::vector<RecordingLogEntry> snapshots;
     std::vector<Store> stores;  ///< of those snapshots
+    bool moves_stores = false;  ///< The source is a download, which nobody needs afterwards.
     std::vector<RecordingLogEntry> terms;
     std::set<std::int64_t> open_sessions;
     bool is_suspended = false;   ///< at the last entry that is kept

@@ -347,7 +347,16 @@ void Applier::on_outcome_entry(ConstBytes entry, std::int64_t position) {
         if (decoded && decoded->is_for_store() && changes_) return on_store_entry(*decoded);
         // Before log format 4, one entry can expire a whole table.
         const CallbackWatch::Scope watched(watch_, "the expiry of keys and clients", position);
-        interfaces_.tables->apply(entry, position, service_id_, service_version_);
+        if (decoded && decoded->kind == std::to_underlying(OutcomeEntry::Kind::erase)) {
+            interfaces_.tables->erase(
+                *decoded, position, service_id_, service_version_, [this](std::int64_t page) {
+                    return interfaces_.store ? interfaces_.store->clear_unused_bytes(page)
+                                             : std::nullopt;
+                });
+            if (decoded->value == 0 && decoded->data.empty()) on_erasure();
+        } else {
+            interfaces_.tables->apply(entry, position, service_id_, service_version_);
+        }
         if (decoded && decoded->kind == std::to_underlying(OutcomeEntry::Kind::undone))
             on_undo_logged(decoded->value);
     } catch (const AgentTermination&) {

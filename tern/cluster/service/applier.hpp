@@ -103,6 +103,7 @@ class Applier : public Cluster {
     /// The command has thrown, and may have spoilt the state.
     virtual void undo_command(std::string_view cause) = 0;
     virtual void on_undo_logged(std::int64_t /*position*/) {}
+    virtual void on_erasure() {}
 
     /// A host resets these when it begins to read.
     struct Turn {

@@ -1,6 +1,7 @@
 #include "tern/cluster/service/event_queue.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/packed.hpp"
@@ -56,6 +57,31 @@ void EventQueue::drop_until(std::uint64_t sequence) {
     dropped_ += sequence - stored_.last.sequence;
     stored_ = {oldest_, last.end_offset, last.end_offset};
     free_dropped(kEventsFreedAtOnce);
+}
+
+std::uint64_t EventQueue::last_before(std::int64_t time_ns) const {
+    const auto sequences = std::views::iota(oldest_.sequence, newest().sequence);
+    const auto later = std::ranges::partition_point(sequences, [&](std::uint64_t sequence) {
+        return at(sequence + 1).header.time_ns < time_ns;
+    });
+    return oldest_.sequence + static_cast<std::uint64_t>(later - sequences.begin());
+}
+
+bool EventQueue::delete_dropped() {
+    if (store_ == nullptr ||
+        store_->execute("SELECT 1 FROM sqlite_schema WHERE name = '__tern_events'").empty())
+        return true;
+    const SqlResult deleted = store_->execute(
+        "DELETE FROM __tern_events WHERE last IN (SELECT last FROM __tern_events WHERE last <= ? "
+        "ORDER BY last LIMIT 32) RETURNING last",
+        oldest_.sequence);
+    if (!deleted.empty()) return false;
+    if (!stored()) return true;
+    store_->execute(
+        "UPDATE __tern_events SET batch = substr(batch, ? - begin_offset + 1), begin_offset = ? "
+        "WHERE last = (SELECT min(last) FROM __tern_events)",
+        stored_.begin_offset, stored_.begin_offset);
+    return true;
 }
 
 void EventQueue::free_dropped(std::size_t most) {

@@ -44,6 +44,11 @@ class EventQueue {
     /// Drops the events up to this one. Later calls free their memory, a little at a time.
     void drop_until(std::uint64_t sequence);
 
+    /// The sequence of the last event before this time. Times are taken to increase.
+    [[nodiscard]] std::uint64_t last_before(std::int64_t time_ns) const;
+    /// Deletes some of the dropped events from the store. Returns true when none is left there.
+    [[nodiscard]] bool delete_dropped();
+
     void use_store(SqlExecutor* store) noexcept { store_ = store; }
     /// It writes to the store, which the other functions only read. With `is_bounded`, it moves
     /// little more than the last entry has emitted.

@@ -140,6 +140,12 @@ void EventTable::trim(bool may_overflow) {
     }
 }
 
+bool EventTable::erase_until(std::uint64_t sequence) {
+    const std::uint64_t last = std::min({sequence, acknowledged_, newest().sequence});
+    if (last > oldest().sequence) events_.drop_until(last);
+    return events_.delete_dropped();
+}
+
 void EventTable::on_consumers_changed() {
     acknowledged_ = UINT64_MAX;
     for (const auto& [name, cursor] : consumers_)

@@ -2,6 +2,7 @@
 // replicated state. Spec: chapter 55 QRY-5 and QRY-6.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <span>
@@ -65,6 +66,15 @@ class EventTable {
     /// Appends the events after a checked cursor, at least one if there is one, and returns the
     /// last one's cursor.
     EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;
+
+    [[nodiscard]] std::uint64_t last_before(std::int64_t time_ns) const {
+        return events_.last_before(time_ns);
+    }
+    [[nodiscard]] bool is_acknowledged(std::uint64_t sequence) const noexcept {
+        return std::max(acknowledged_, oldest().sequence) >= sequence;
+    }
+    /// Drops the acknowledged events up to this one. Returns true once the store has none of them.
+    [[nodiscard]] bool erase_until(std::uint64_t sequence);
 
     void use_store(SqlExecutor* store) noexcept { events_.use_store(store); }
     void move_to_store(bool is_bounded) { events_.move_to_store(is_bounded); }

@@ -249,18 +249,63 @@ void KeyTable::load(ConstBytes record) {
     add_state(as_text(reader.bytes(length)), reader);
 }
 
+KeyTable::Key KeyTable::read_state(std::string_view name, PackedReader& reader) {
+    Key key{std::string(name), reader.value<std::int64_t>(), reader.value<std::uint64_t>()};
+    while (!reader.rest().empty()) {
+        Entry result{reader.value<std::uint64_t>(), reader.value<std::uint32_t>(),
+                     reader.value<std::uint32_t>(), key.replies.size(),
+                     reader.value<std::uint64_t>()};
+        reader.require(key.results.empty() || key.results.back().index < result.index,
+                       "its results are out of order");
+        if (result.status > kKeyRefused) result.status = kKeyFailed;
+        key.replies += as_text(reader.bytes(result.reply_length));
+        key.results.push_back(result);
+    }
+    return key;
+}
+
 void KeyTable::add_state(std::string_view name, PackedReader& reader) {
     reader.require(!index_.contains(name), "it appears twice");
-    add({std::string(name), reader.value<std::int64_t>(), reader.value<std::uint64_t>()});
-    const auto& results = keys_.back().results;
-    while (!reader.rest().empty()) {
-        admitted_ = {reader.value<std::uint64_t>(), reader.value<std::uint32_t>()};
-        reader.require(results.empty() || results.back().index < admitted_.index,
-                       "its results are out of order");
-        const auto status = reader.value<std::uint32_t>();
-        insert(status > kKeyRefused ? kKeyFailed : status,
-               reader.bytes(reader.value<std::uint64_t>()));
+    add(read_state(name, reader));
+    bytes_ += kKeyResultOverhead * keys_.back().results.size();
+    reply_bytes_ += keys_.back().replies.size();
+}
+
+/// The first byte of a refusal says why the call was refused.
+void KeyTable::strip_replies(Key& key) {
+    std::string kept;
+    for (Entry& result : key.results) {
+        const std::string_view reply = key.reply_of(result);
+        result.reply_offset = kept.size();
+        if (result.status == kKeyApplied && !reply.empty()) result.status = kKeyReplyLost;
+        if (result.status == kKeyRefused && !reply.empty()) {
+            kept += reply.size() > 1 ? static_cast<char>(CallRefusal::by_service_reply_lost)
+                                     : reply.front();
+        }
+        result.reply_length = kept.size() - result.reply_offset;
     }
+    key.replies.swap(kept);
+}
+
+void KeyTable::erase_replies(std::int64_t until_ns) {
+    for (Key& key : keys_) {
+        if (key.used_ns > until_ns) continue;
+        reply_bytes_ -= key.replies.size();
+        strip_replies(key);
+        reply_bytes_ += key.replies.size();
+    }
+}
+
+std::optional<std::int64_t> KeyTable::erase_stored_replies(std::int64_t until_ns,
+                                                           std::int64_t first_row) {
+    return stored_.rewrite(until_ns, first_row, [](std::string& state) {
+        PackedReader reader(as_bytes(state), "an idempotency key in the store");
+        Key key = read_state({}, reader);
+        strip_replies(key);
+        state.clear();
+        append_state(state, key);
+        return key.replies.size();
+    });
 }
 
 }  // namespace tern::cluster

@@ -71,6 +71,12 @@ class KeyTable {
     /// The same for a command that the service has refused, with the payload of that response.
     void store_refusal(ConstBytes payload);
 
+    /// The keys that were last used at or before this time keep only their outcomes.
+    void erase_replies(std::int64_t until_ns);
+    /// The same for some keys in the store, from this row on. Returns the next row, if any.
+    [[nodiscard]] std::optional<std::int64_t> erase_stored_replies(std::int64_t until_ns,
+                                                                   std::int64_t first_row);
+
     void use_store(SqlExecutor* store) noexcept { stored_.use_store(store); }
     /// Moves the least recently used keys there, so that few stay in memory.
     void move_to_store();
@@ -113,6 +119,8 @@ class KeyTable {
         return is_shared_ && all_reply_bytes() >= max_bytes_;
     }
     static void append_state(std::string& record, const Key& key);
+    [[nodiscard]] static Key read_state(std::string_view name, PackedReader& reader);
+    static void strip_replies(Key& key);
     void add_state(std::string_view name, PackedReader& reader);
     /// Makes the key `name_` the most recently used. Returns false if it is unknown.
     [[nodiscard]] bool find();

@@ -41,6 +41,9 @@ struct OutcomeEntry {
         undo_rule,  ///< From here on, a command that fails is undone. `value` is the rule's
                     ///< version.
         undone,     ///< The members have undone the command that ends at the position `value`.
+        /// `data` has an ErasureStep for each service, or nothing at the start. With a `value`, it
+        /// removes only the acknowledged events before that time, in nanoseconds.
+        erase,
     };
 
     std::int64_t leadership_term_id = -1;
@@ -63,6 +66,18 @@ struct OutcomeEntry {
         visit("detail", m.detail);
         visit.data("data", m.data);
     }
+};
+
+/// What a service does with the next entry of the kind `erase` (ERA-2). Each does bounded work.
+struct ErasureStep {
+    enum Phase : std::int64_t { begin, consumers, replies, stored_keys, events, pages, done };
+
+    Phase phase = begin;
+    std::int64_t next = 0;         ///< a row of the stored keys, or a page
+    std::int64_t until_ns = 0;     ///< the elapsed time at the start
+    std::uint64_t last_event = 0;  ///< the newest event to remove
+
+    bool operator==(const ErasureStep&) const = default;
 };
 
 /// What the consensus module must know about a store that replicates its changes.
@@ -107,6 +122,8 @@ struct OutcomeProgress {
     std::int64_t unlogged_undo = 0;      ///< the position of a command that needs an entry `undone`
     std::int32_t wants_undo_rule = 0;
     std::int32_t ignores_details = 0;
+    std::int64_t erasure_position = 0;  ///< of the last entry of the kind `erase`
+    ErasureStep erasure{};              ///< the step that follows it
 
     bool operator==(const OutcomeProgress&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 #include <string_view>
+#include <utility>
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -178,13 +179,32 @@ void ReplyTable::store(ConstBytes response) {
     if (!is_shared_ ||
         client.responses.size() >= limits_.max_bytes_per_client / CallEnvelope::kLength)
         return erase(std::prev(clients_.end()));
-    const CallEnvelope outcome = CallEnvelope::read(response).value_or(CallEnvelope{});
-    if (outcome.kind == Kind::applied && response.size() > CallEnvelope::kLength)
-        response = respond(outcome.response(Kind::reply_lost)).response;
-    const auto shortened = refusal_without_reply(outcome);
-    if (outcome.kind == Kind::refused && response.size() > shortened.size()) response = shortened;
+    response = without_reply(response);
     client.responses.push(response);
     stored_bytes_ += response.size();
+}
+
+ConstBytes ReplyTable::without_reply(ConstBytes response) {
+    const CallEnvelope outcome = CallEnvelope::read(response).value_or(CallEnvelope{});
+    if (outcome.kind == Kind::applied && response.size() > CallEnvelope::kLength)
+        return respond(outcome.response(Kind::reply_lost)).response;
+    if (outcome.kind != Kind::refused || response.size() <= refusal_.size()) return response;
+    refusal_ = refusal_without_reply(outcome);
+    return refusal_;
+}
+
+void ReplyTable::erase_replies(std::int64_t until_ns) {
+    for (Client& client : clients_) {
+        if (client.active_ns > until_ns) continue;
+        const MessageQueue before = std::exchange(client.responses, {});
+        for (std::size_t i = 0; i < before.size(); ++i) {
+            const bool has_failed =
+                CallEnvelope::read(before[i]).value_or(CallEnvelope{}).kind == Kind::failed;
+            client.responses.push(has_failed ? before[i].first(CallEnvelope::kLength)
+                                             : without_reply(before[i]));
+        }
+        stored_bytes_ -= before.total_length() - client.responses.total_length();
+    }
 }
 
 ReplyTable::Clients::iterator ReplyTable::find(const CallEnvelope& request) {

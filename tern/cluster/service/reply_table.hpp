@@ -64,6 +64,9 @@ class ReplyTable {
     /// Stores the whole response to the command that decide() has just admitted.
     void store(ConstBytes response);
 
+    /// The clients that were last active at or before this time keep only their outcomes.
+    void erase_replies(std::int64_t until_ns);
+
     /// An empty table writes no records.
     void save(const std::function<void(ConstBytes)>& write) const;
     [[nodiscard]] static bool is_first_record(ConstBytes record) noexcept;
@@ -99,6 +102,8 @@ class ReplyTable {
     void touch(Clients::iterator client, std::int64_t now_ns);
     void erase(Clients::iterator client);
     void store_behind_refusal(ConstBytes response);
+    /// The result is valid until the next call.
+    [[nodiscard]] ConstBytes without_reply(ConstBytes response);
     void drop_oldest_response(Client& client);
     void load_client(ConstBytes record);
 
@@ -111,6 +116,7 @@ class ReplyTable {
     std::map<std::uint64_t, Clients::iterator> index_;
     std::size_t stored_bytes_ = 0;
     std::array<std::byte, CallEnvelope::kLength> response_{};
+    std::array<std::byte, CallEnvelope::kLength + 1> refusal_{};
     std::uint32_t clients_to_load_ = 0;
     std::uint32_t responses_to_load_ = 0;
 };

@@ -213,6 +213,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     void remember_failure(std::string_view cause);
     void undo_command(std::string_view cause) override;
     void on_undo_logged(std::int64_t position) override { unlogged_undos_.erase(position); }
+    void on_erasure() override;
     int await_restart();
     [[nodiscard]] std::int64_t unlogged_undo() const;
 

@@ -9,7 +9,9 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
+#include "tern/cluster/service/delayed_commands.hpp"
 #include "tern/cluster/service/refusal.hpp"
+#include "tern/cluster/store/canonical_pages.hpp"
 #include "tern/cluster/store/store_pages.hpp"
 #include "tern/cluster/store/store_query.hpp"
 #include "tern/cluster/word_hash.hpp"
@@ -217,19 +219,48 @@ void ServiceStore::continue_backfill() {
 }
 
 void ServiceStore::import_part(ConstBytes request) {
-    if (outcomes_.replayed != nullptr) return replay();
+    outcomes_.replayed != nullptr ? replay() : take_part(request);
+    held_.release(cluster_, [](ConstBytes) {});
+}
+
+void ServiceStore::take_part(ConstBytes request) {
     held_.clear();
     try {
         if (!exists()) throw Refusal("the service version in force has no store");
         const auto progress = [this] {
             if (outcomes_.watch != nullptr) outcomes_.watch->note_progress();
         };
-        if (import_.take(request, *database_, progress)) has_bypassed_service_ = true;
+        if (import_.take(request, *database_, progress)) {
+            has_bypassed_service_ = true;
+            schedule_imported_commands();
+        }
     } catch (const Refusal& refusal) {
         record({EntryOutcome::Status::refused, as_bytes(refusal.reply())});
         throw;
     }
     record({});
+}
+
+void ServiceStore::schedule_imported_commands() {
+    for (const SqlRow& row : import_.take_deadlines()) {
+        const std::int64_t id =
+            std::clamp<std::int64_t>(row[0].integer(), 0, DelayedCommands::kMaxId);
+        const std::int64_t deadline_ns =
+            std::clamp<std::int64_t>(row[1].integer(), 0, INT64_MAX - 1);
+        held_.add({.kind = HeldEffects::Kind::schedule_timer,
+                   .timer = DelayedCommands::first_timer(place_.service_id) + id,
+                   .deadline = deadline_ns / nanos_per(cluster_.time_unit())});
+    }
+}
+
+/// A follower gets the cleared pages with the leader's changes.
+std::optional<std::int64_t> ServiceStore::clear_unused_bytes(std::int64_t first_page) {
+    constexpr std::int64_t kPagesPerEntry = 512;
+    if (!exists() || outcomes_.replayed != nullptr) return std::nullopt;
+    const std::int64_t end = std::min(first_page + kPagesPerEntry, database_->page_count());
+    if (CanonicalPages(file()).clear_unused_bytes(first_page, end))
+        forget_pages(/*is_replaced=*/true);
+    return end < database_->page_count() ? std::optional(end) : std::nullopt;
 }
 
 void ServiceStore::inspect(ConstBytes request, std::string& reply) try {

@@ -94,6 +94,9 @@ class ServiceStore {
     /// Only a leader looks for a backfill.
     [[nodiscard]] StoreProgress progress(bool is_leading);
 
+    /// Removes what deleted rows have left in some pages. Returns the next page, if there is one.
+    [[nodiscard]] std::optional<std::int64_t> clear_unused_bytes(std::int64_t first_page);
+
     /// Returns true while a checkpoint is in progress, and throws Error if one has failed.
     [[nodiscard]] bool poll();
     void save(FunctionRef<void(ConstBytes)> write);
@@ -105,6 +108,8 @@ class ServiceStore {
     [[nodiscard]] bool exists_in(std::int32_t version) const noexcept;
     [[nodiscard]] std::uint64_t schema_hash(std::int32_t version) const;
     [[nodiscard]] Database::Moment moment();
+    void take_part(ConstBytes request);
+    void schedule_imported_commands();
     void update_schema();
     void run_deterministic_scripts(std::int32_t version);
     [[noreturn]] void stop_at_script(std::int32_t version, std::string_view cause) const;

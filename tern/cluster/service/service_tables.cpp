@@ -73,6 +73,7 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
             return;
         case schema_change:
         case backfill:
+        case OutcomeEntry::Kind::erase:
             break;
         case window_end:
             reader.require(outcomes_.windows().pending_end == 0, "another window is pending");
@@ -220,7 +221,9 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
             .confirmed_mark = outcomes_.marks().confirmed(),
             .confirmed = outcomes_.confirmed(),
             .first_undecided = outcomes_.first_undecided(),
-            .ignores_details = outcomes_.compares_details() ? 0 : 1};
+            .ignores_details = outcomes_.compares_details() ? 0 : 1,
+            .erasure_position = erasure_position_,
+            .erasure = erasure_};
 }
 
 void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {

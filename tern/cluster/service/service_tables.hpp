@@ -97,6 +97,11 @@ class ServiceTables {
     /// Applies an OutcomeEntry that ends at this position. Throws Error if it is malformed.
     void apply(ConstBytes entry, std::int64_t position, std::int32_t service_id,
                std::int32_t service_version);
+    /// It clears some pages of the store from this one on, and returns the next if there is one.
+    using PageClearer = FunctionRef<std::optional<std::int64_t>(std::int64_t first_page)>;
+    /// The same for an entry of the kind `erase`.
+    void erase(const OutcomeEntry& entry, std::int64_t position, std::int32_t service_id,
+               std::int32_t service_version, PageClearer clear_pages);
     [[nodiscard]] OutcomeProgress progress(std::int32_t service_version);
 
     /// Before log format 2, it writes a format that earlier releases read. Without keys and events,
@@ -156,6 +161,9 @@ class ServiceTables {
     bool has_begun_loading_ = false;
     bool has_loaded_events_ = false;
     Contents unread_;
+    // The leader copies the step into the next entry, so a snapshot needs neither of these.
+    std::int64_t erasure_position_ = 0;
+    ErasureStep erasure_;
 };
 
 }  // namespace tern::cluster

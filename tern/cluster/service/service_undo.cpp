@@ -75,6 +75,14 @@ int ServiceContainer::Impl::await_restart() {
         "the member must restart to undo the command at log position {}", log_position_));
 }
 
+void ServiceContainer::Impl::on_erasure() {
+    std::optional<UndoneCommands> unopened;
+    (undone_ ? *undone_
+             : unopened.emplace(platform_.storage, context_.cluster_directory, context_.service_id,
+                                log_position_))
+        .erase_causes(log_position_);
+}
+
 /// Only a failure that the other members share belongs in the log.
 std::int64_t ServiceContainer::Impl::unlogged_undo() const {
     if (unlogged_undos_.empty() || is_halted_ || outcomes_->has_diverged()) return 0;

@@ -108,8 +108,9 @@ void StateMachine::apply_timer(std::int64_t id, FunctionRef<void()> callback) {
 /// The command is forgotten in a second transaction, because a refusal or a failure undoes the
 /// first.
 void StateMachine::apply_delayed(std::int64_t id) {
+    if (id == 0) return;
     const auto forget = [&] {
-        const auto erase = [&] { handlers_->delayed().erase(id); };
+        const auto erase = [&] { handlers_->forget_delayed(id); };
         store_ && !saves_state() ? apply_atomically(erase) : erase();
         handlers_->delayed().settle(true);
     };

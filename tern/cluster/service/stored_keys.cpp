@@ -91,6 +91,41 @@ bool StoredKeys::has_due(std::int64_t until_ns) {
     }
 }
 
+std::optional<std::int64_t> StoredKeys::rewrite(std::int64_t until_ns, std::int64_t first_row,
+                                                FunctionRef<std::uint64_t(std::string&)> shorten) {
+    constexpr std::size_t kMostBytesAtOnce = 1 << 20;
+    if (is_empty()) return std::nullopt;
+    const SqlResult keys = store_->execute(
+        "SELECT id, reply_bytes, name FROM __tern_keys WHERE id >= ? AND bytes > 0 AND used_ns <= "
+        "? "
+        "ORDER BY id LIMIT 512",
+        first_row, until_ns);
+    std::optional<std::int64_t> next;
+    std::size_t bytes = 0;
+    store_->execute("BEGIN");
+    for (const SqlRow& key : keys) {
+        if (bytes >= kMostBytesAtOnce) break;
+        next = key[0].integer() + 1;
+        if (key[1].integer() == 0) continue;
+        std::string state;
+        for (SqlResult part =
+                 store_->execute("SELECT id, state FROM __tern_keys WHERE id = ?", key[0]);
+             !part.empty();
+             part = store_->execute(
+                 "SELECT id, state FROM __tern_keys WHERE name = ? AND id > ? ORDER BY id LIMIT 1",
+                 key[2], part.value()))
+            state += as_text(part.row()[1].blob());
+        bytes += state.size();
+        const std::uint64_t reply_bytes = shorten(state);
+        totals_.reply_bytes -= static_cast<std::uint64_t>(key[1].integer()) - reply_bytes;
+        store_->execute("DELETE FROM __tern_keys WHERE name = ? AND id > ?", key[2], key[0]);
+        store_->execute("UPDATE __tern_keys SET reply_bytes = ?, state = ? WHERE id = ?",
+                        reply_bytes, as_bytes(state), key[0]);
+    }
+    store_->execute("COMMIT");
+    return next;
+}
+
 void StoredKeys::restart_clock() {
     if (!is_empty()) store_->execute("UPDATE __tern_keys SET used_ns = 0");
     first_used_ns_ = INT64_MIN;

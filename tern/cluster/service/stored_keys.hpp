@@ -46,6 +46,11 @@ class StoredKeys {
     /// Removes the first keys, as long as that holds and `wants_more` returns true.
     void expire(std::int64_t until_ns, FunctionRef<bool()> wants_more);
     void restart_clock();
+    /// Lets `shorten` change the states of some keys that were last used at or before this time. It
+    /// returns the new length of their replies. The result is the next row, if there is one.
+    [[nodiscard]] std::optional<std::int64_t> rewrite(
+        std::int64_t until_ns, std::int64_t first_row,
+        FunctionRef<std::uint64_t(std::string& state)> shorten);
 
   private:
     void subtract(const SqlRow& row);

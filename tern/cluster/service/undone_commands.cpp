@@ -68,4 +68,14 @@ void UndoneCommands::undo(CommandPoint command, std::string_view cause) {
     replace_whole_file(storage_, directory_, path_, as_bytes(encode_undone(causes_)));
 }
 
+void UndoneCommands::erase_causes(std::int64_t position) {
+    UndoneCauses erased = causes_;
+    for (auto& [command, cause] : erased) {
+        if (command.position < position) cause = "the cause has been erased";
+    }
+    if (erased == causes_) return;
+    replace_whole_file(storage_, directory_, path_, as_bytes(encode_undone(erased)));
+    causes_ = std::move(erased);
+}
+
 }  // namespace tern::cluster

@@ -48,6 +48,8 @@ class UndoneCommands {
     }
     /// Returns when that is durable.
     void undo(CommandPoint command, std::string_view cause);
+    /// Forgets why the commands before this position have failed, because that may quote a caller.
+    void erase_causes(std::int64_t position);
 
   private:
     platform::Storage& storage_;

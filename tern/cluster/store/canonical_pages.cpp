@@ -5,6 +5,25 @@
 #include <bit>
 
 namespace tern::cluster {
+namespace {
+
+/// SQLite leaves copies of the cells that it has moved between a page's cell pointers and its
+/// cells, even with secure_delete. Other kinds of page begin with the high byte of a page number,
+/// which could look like the type of a B-tree page only in a very long file.
+void clear_unallocated_space(Bytes page, bool is_first, std::size_t page_count) {
+    const std::size_t header = is_first ? 100 : 0;
+    const auto type = std::to_integer<std::size_t>(page[header]);
+    const bool is_interior = type == 2 || type == 5;
+    if ((!is_interior && type != 10 && type != 13) || type << 24 <= page_count) return;
+    const auto field = [&](std::size_t offset) -> std::size_t {
+        return std::byteswap(load<std::uint16_t>(&page[header + offset]));
+    };
+    const std::size_t begin = header + (is_interior ? 12 : 8) + (2 * field(3));
+    const std::size_t end = std::min(field(5), page.size());
+    if (begin < end) std::ranges::fill(page.subspan(begin, end - begin), std::byte{});
+}
+
+}  // namespace
 
 void clear_own_counters(Bytes first_page) {
     for (const int offset : {24, 92, 96}) store(first_page.data() + offset, std::uint32_t{0});
@@ -46,6 +65,20 @@ ConstBytes CanonicalPages::next() {
         if (next_page_ == 0) clear_own_counters(page);
     }
     return part_;
+}
+
+bool CanonicalPages::clear_unused_bytes(std::int64_t first_page, std::int64_t end_page) {
+    bool has_changed = false;
+    StorePage before;
+    for (std::int64_t number = first_page; number < end_page; ++number) {
+        file_.read(number * WorkingFile::kPageLength, before);
+        StorePage page = is_free_[static_cast<std::size_t>(number)] ? StorePage{} : before;
+        clear_unallocated_space(page, number == 0, is_free_.size());
+        if (page == before) continue;
+        file_.write(number * WorkingFile::kPageLength, page);
+        has_changed = true;
+    }
+    return has_changed;
 }
 
 }  // namespace tern::cluster

@@ -2,7 +2,7 @@
 // Reads an SQLite file without the bytes that depend on one member's past: two counters and the
 // library's version in the header, and what an undone transaction has left in free pages (STO-4).
 //
-// The file must not change meanwhile. Thread safety: none.
+// Nothing else may change the file meanwhile. Thread safety: none.
 
 #include <cstdint>
 #include <vector>
@@ -20,6 +20,9 @@ class CanonicalPages {
 
     /// Returns the next few pages, which are valid until the next call, or nothing at the end.
     [[nodiscard]] ConstBytes next();
+    /// Zeroes the free pages of this range in the file itself, and the unallocated space of the
+    /// others. Returns whether that has changed anything.
+    bool clear_unused_bytes(std::int64_t first_page, std::int64_t end_page);
 
   private:
     WorkingFile& file_;

@@ -103,6 +103,8 @@ void add_admin_command(Command& tern) {
             if (each.steps.front() == cluster::Operation::set_limit)
                 description = i == 0 ? "The limit" : "Its new value";
             if (each.steps.front() == cluster::Operation::revoke) description = "The peer's name";
+            if (each.steps.front() == cluster::Operation::forget_backup)
+                description = "The backup's name";
             command.add_option(each.arguments[i], options->arguments[i], description).required();
         }
         add_service_options(command, options->service, "Seconds to wait for the result");

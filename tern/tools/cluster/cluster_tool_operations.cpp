@@ -122,7 +122,11 @@ int ClusterTool::ask_leader(const cluster::ControlRequest& request) {
             fmt::format("The change is not confirmed: {}. Run the command again to resume it.",
                         printable(answer->text)));
     }
-    print(describe_result(request, answer->text, json_));
+    try {
+        print(describe_result(request, answer->text, json_));
+    } catch (const Error& incomplete) {
+        return fail(fmt::format("Not confirmed: {}.", printable(incomplete.what())));
+    }
     return kExitSuccess;
 }
 

@@ -17,11 +17,14 @@
 #include "tern/cluster/service_versions.hpp"
 #include "tern/node/member_list.hpp"
 #include "tern/observe/text.hpp"
+#include "tern/tools/clients/service_client.hpp"
 
 namespace tern::tools {
 namespace {
 
 using cluster::Operation;
+
+constexpr std::size_t kMaxBackupNameLength = 208;
 
 /// Reads "3=delta:9000", or an entry of aeron.cluster.members.
 cluster::ControlRequest parse_new_member(const std::string& text) {
@@ -99,6 +102,15 @@ std::span<const ClusterOperation> cluster_operations() {
          {"NAME"},
          {Operation::revoke},
          60},
+        {"erase",
+         "Delete all history from every member and backup, and keep only the present state",
+         {},
+         {Operation::erase},
+         kLongS},
+        {"forget-backup",
+         "Stop keeping the log for a backup that is gone",
+         {"NAME"},
+         {Operation::forget_backup}},
         {"raise-level",
          "Store the member list, as the first change does. Aeron then refuses the directories",
          {},
@@ -147,6 +159,8 @@ std::vector<cluster::ControlRequest> ClusterOperation::requests(
         } else if (step == Operation::revoke) {
             if (!is_peer_name(given.front())) throw ConfigurationError(std::string(kPeerNameRule));
             request.endpoints = given.front();
+        } else if (step == Operation::forget_backup) {
+            request.endpoints = given.front().substr(0, kMaxBackupNameLength);
         } else if (step == Operation::promote && !result.empty()) {
             request.number = result.back().number;
         } else if (!given.empty()) {
@@ -218,6 +232,24 @@ std::string describe_result(const cluster::ControlRequest& request, const std::s
             return fmt::format(
                 "A quorum refuses {}. These members will too when they reach the others: {}",
                 request.endpoints, printable(answer));
+        case Operation::erase: {
+            const std::size_t end = std::min(answer.find(' '), answer.size());
+            json["erased_before"] = std::stoll(answer);
+            if (end == answer.size())
+                return fmt::format(
+                    "Every member and backup has erased all that came before position {}.",
+                    printable(answer));
+            throw Unconfirmed(fmt::format(
+                "the erasure could not reach{}. The others have erased all that came before "
+                "position "
+                "{}, and these will when they return. For a bucket, `tern health` gives the cause. "
+                "For one that is gone for good, destroy its "
+                "data, and run remove-member or forget-backup",
+                answer.substr(end), answer.substr(0, end)));
+        }
+        case Operation::forget_backup:
+            json["forgotten"] = request.endpoints;
+            return "The members no longer keep their log for that backup, unless it reports again.";
         case Operation::try_version:
             json["tried_version"] = request.number;
             return fmt::format("The schema script of version {} succeeds. Nothing was changed.",

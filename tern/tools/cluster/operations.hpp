@@ -29,7 +29,8 @@ struct ClusterOperation {
 /// Returns null if there is none of that name.
 [[nodiscard]] const ClusterOperation* find_operation(std::string_view name);
 
-/// Says what has changed and what to do next, and adds it to `json`.
+/// Says what has changed and what to do next, and adds it to `json`. Throws Unconfirmed if a part
+/// of the work remains.
 [[nodiscard]] std::string describe_result(const cluster::ControlRequest& request,
                                           const std::string& answer, nlohmann::ordered_json& json);
 /// A member list in the form that a start command takes.

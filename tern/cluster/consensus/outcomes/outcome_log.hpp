@@ -54,6 +54,17 @@ class OutcomeLog {
         return append(OutcomeEntry::Kind::schema_change,
                       {.value = version, .detail = static_cast<std::uint8_t>(is_dry_run)});
     }
+    [[nodiscard]] bool is_covered_up_to(std::int64_t position) const noexcept {
+        return !logs_changes() || position == 0 || replica_.changes.covered_position() >= position;
+    }
+    /// Whether every member has a release that reads entries of the kind `erase`.
+    [[nodiscard]] bool can_erase() const { return format() >= kBoundedWorkFormat; }
+    /// Later calls get a later elapsed time, so their replies stay.
+    [[nodiscard]] std::optional<std::int64_t> append_erasure(std::int64_t events_before_ns,
+                                                             ConstBytes steps) {
+        term_.next_elapsed_ns = INT64_MIN;
+        return append(OutcomeEntry::Kind::erase, {.value = events_before_ns, .data = steps});
+    }
     /// Call it while commands are appended. Returns whether it has asked for another batch.
     bool continue_backfill();
     /// Call it before a client's message is appended. Returns false under back pressure.

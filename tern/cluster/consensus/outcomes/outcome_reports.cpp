@@ -89,6 +89,15 @@ std::int64_t OutcomeReports::unlogged_undo() const {
     return 0;
 }
 
+std::vector<ErasureStep> OutcomeReports::erasure_steps_after(std::int64_t position) const {
+    std::vector<ErasureStep> steps;
+    for (const Service& service : services_) {
+        if (service.progress.erasure_position < position) return {};
+        steps.push_back(service.progress.erasure);
+    }
+    return steps;
+}
+
 /// Each service decides on a call by itself, and only one of them responds.
 std::string OutcomeReports::find_conflict() const {
     std::vector<const CallLimits*> programs;

@@ -66,6 +66,8 @@ class OutcomeReports {
     }
     /// The position of a command that needs an entry `undone`, or 0.
     [[nodiscard]] std::int64_t unlogged_undo() const;
+    /// Each service's next step. It is empty until all have applied the entry at this position.
+    [[nodiscard]] std::vector<ErasureStep> erasure_steps_after(std::int64_t position) const;
 
   private:
     struct Service {

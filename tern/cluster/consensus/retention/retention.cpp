@@ -7,6 +7,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/condition/peer_condition.hpp"
+#include "tern/cluster/log/erased_files.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -16,11 +17,19 @@ constexpr std::int64_t kOverdueSnapshotFactor = 4;
 /// Data is kept for this many heartbeat timeouts for a backup or a joining member, which may be
 /// between two steps of its copy.
 constexpr std::int64_t kHoldTimeouts = 5;
+/// After this long, an erasure stops the replays that read what it must delete.
+constexpr std::int64_t kAwaitReplaysNs = 10 * kNanosPerSecond;
+/// By then, the drivers have zeroed what their quiet streams had carried before (DRV-12.6).
+constexpr std::int64_t kAwaitWipedBuffersNs = 2 * kNanosPerSecond;
 
 }  // namespace
 
 int Retention::poll() {
-    if (replica_.ctx.retained_snapshots <= 0) return 0;
+    const bool is_erasing = exchange_.ledger().is_erasing();
+    stores_.set_thorough(is_erasing || replica_.ctx.max_age_ns > 0);
+    if (replica_.ctx.retained_snapshots <= 0 && replica_.ctx.max_age_ns == 0 && !is_erasing)
+        return 0;
+    if (is_erasing && !erasing_since_ns_) erasing_since_ns_ = replica_.now_ns();
     if (!round_) {
         if (replica_.now_ns() >= next_round_ns_) begin_round();
         return 0;
@@ -52,7 +61,9 @@ void Retention::begin_round() {
     next_round_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_interval_ns;
     const auto positions =
         snapshot_positions(replica_.files.recording_log(), replica_.ctx.service_count);
-    report_state(positions);
+    const auto count = static_cast<std::size_t>(std::max(replica_.ctx.retained_snapshots, 0));
+    if (count > 0) report_state(positions);
+    if (erasing_since_ns_ && !positions.empty()) finish_erasure(positions.back());
     const bool is_short = space_.is_short() && !planted(Fault::nothing_deleted_early);
     const auto verified = planted(Fault::unverified_snapshot_relied_on)
                               ? INT64_MAX
@@ -60,22 +71,68 @@ void Retention::begin_round() {
     // A peer that lacks the deleted log needs the snapshot, so that must be one that can be
     // offered.
     const auto confirmed = replica_.reports.certain_until();
-    auto keep_from = oldest_to_keep(
-        positions, {.count = static_cast<std::size_t>(replica_.ctx.retained_snapshots),
-                    .verified_position = std::min(verified, confirmed),
-                    .slowest_peer_position = slowest_peer_position(),
-                    .has_room = space_.is_known() && !planted(Fault::joining_member_outrun),
-                    .shared_position = shared_snapshot_position()});
-    if (is_short)
+    const auto backup = slowest_backup();
+    const RetentionNeeds needs{
+        .count = count,
+        .verified_position = std::min(verified, confirmed),
+        .slowest_peer_position =
+            std::min(slowest_peer_position(), backup ? backup->position : INT64_MAX),
+        .has_room = space_.is_known() && !planted(Fault::joining_member_outrun),
+        .shared_position = shared_snapshot_position()};
+    auto keep_from = oldest_allowed(needs.verified_position);
+    if (count > 0) keep_from = std::max(keep_from, oldest_to_keep(positions, needs));
+    if (count > 0 && is_short)
         keep_from = std::max(keep_from, next_to_keep(positions, deleted_up_to_, verified));
     if (!keep_from || *keep_from <= deleted_up_to_ || !may_purge()) return;
     if (!planted(Fault::scrub_blocks_deletion)) scrubber_.skip_before(*keep_from);
     const auto keep_log_from = planted(Fault::log_purged_beyond_snapshot)
                                    ? replica_.commit_position().value()
                                    : *keep_from;
+    const bool is_overdue =
+        erasing_since_ns_ && replica_.now_ns() - *erasing_since_ns_ > kAwaitReplaysNs;
     round_.emplace(*replica_.archive, replica_.files.recording_log(),
                    DeletionRound::Spec{replica_.log_recording_id(), *keep_from, keep_log_from,
-                                       obsolete_recordings, is_short});
+                                       obsolete_recordings, is_short || is_overdue});
+}
+
+std::optional<std::int64_t> Retention::oldest_allowed(std::int64_t verified_position) const {
+    const auto& ctx = replica_.ctx;
+    const RecordingLog& log = replica_.files.recording_log();
+    if ((ctx.max_age_ns == 0 && !erasing_since_ns_) || log.entries().empty()) return std::nullopt;
+    extent_.poll();
+    if (extent_.get().recording_id != replica_.log_recording_id() ||
+        extent_.geometry().segment_length <= 0)
+        return std::nullopt;
+    const auto& peers = standing_.peers();
+    const bool has_wrong_clock = 2 * peers.count([](const PeerStatus& peer) {
+        return peer.has_other_time;
+    }) > peers.other_voter_count();
+    return cluster::oldest_allowed(
+        snapshot_ages(log, ctx.service_count, verified_position, ctx.time_unit, extent_.geometry()),
+        {erasing_since_ns_ ? exchange_.ledger().points().erase_before : 0,
+         has_wrong_clock ? 0 : expiry_time_ms(replica_.platform.clock.epoch_ms(), ctx.max_age_ns),
+         log.entries().front().timestamp / (kNanosPerMilli / nanos_per(ctx.time_unit))});
+}
+
+void Retention::finish_erasure(std::int64_t oldest_snapshot) {
+    const std::int64_t point = exchange_.ledger().points().erase_before;
+    auto& storage = replica_.platform.storage;
+    if (replica_.now_ns() - erasing_since_ns_.value() < kAwaitWipedBuffersNs ||
+        deleted_up_to_ < point || !stores_.has_cleared(oldest_snapshot) ||
+        !standing_.state().disposable_recordings.empty() || extent_.get().start_position < point ||
+        holds_data_before(storage, {replica_.files.directory(), replica_.ctx.archive_directory},
+                          point))
+        return;
+    erase_error_logs(storage, replica_.files.directory());
+    erasing_since_ns_.reset();
+    replica_.notify(fmt::format("erased everything before position {}", point));
+    exchange_.on_erased();
+}
+
+std::optional<BackupRecord> Retention::slowest_backup() const {
+    const auto backups = exchange_.ledger().backups();
+    if (backups.empty() || planted(Fault::known_backup_outrun)) return std::nullopt;
+    return std::ranges::min(backups, {}, &BackupRecord::position);
 }
 
 std::int64_t Retention::slowest_peer_position() const {
@@ -135,6 +192,13 @@ void Retention::report_state(const std::vector<std::int64_t>& positions) {
         if (may_purge() && slowest_peer_position() < positions[positions.size() - 2]) {
             reason =
                 "a member or a backup that is behind needs it. It is kept while the disk has room";
+        }
+        if (const auto backup = slowest_backup();
+            may_purge() && backup && backup->position < positions[positions.size() - 2]) {
+            reason = fmt::format(
+                "the backup {} needs it. It is kept while the disk has room. If that backup is "
+                "gone for good, run `tern cluster-tool DIR forget-backup NAME`",
+                backup->name());
         }
     }
     replica_.notify("old data cannot be deleted yet, because " + reason);

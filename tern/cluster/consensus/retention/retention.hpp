@@ -12,6 +12,7 @@
 #include "tern/cluster/consensus/condition/member_conditions.hpp"
 #include "tern/cluster/consensus/peers/log_extent.hpp"
 #include "tern/cluster/consensus/retention/deletion_round.hpp"
+#include "tern/cluster/consensus/retention/retention_exchange.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
 #include "tern/cluster/consensus/stores/store_upkeep.hpp"
 
@@ -20,15 +21,16 @@ namespace tern::cluster {
 class Retention {
   public:
     Retention(ReplicaState& replica, MemberStanding& standing, const MemberConditions& conditions,
-              const DiskSpace& space, LogExtent& extent, Scrubber& scrubber,
-              const StoreUpkeep& stores)
+              const DiskSpace& space, LogExtent& extent, Scrubber& scrubber, StoreUpkeep& stores,
+              RetentionExchange& exchange)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
           space_(space),
           extent_(extent),
           scrubber_(scrubber),
-          stores_(stores) {}
+          stores_(stores),
+          exchange_(exchange) {}
     Retention(const Retention&) = delete;
     Retention& operator=(const Retention&) = delete;
 
@@ -40,7 +42,10 @@ class Retention {
 
   private:
     void begin_round();
+    [[nodiscard]] std::optional<std::int64_t> oldest_allowed(std::int64_t verified_position) const;
+    void finish_erasure(std::int64_t oldest_snapshot);
     [[nodiscard]] std::int64_t slowest_peer_position() const;
+    [[nodiscard]] std::optional<BackupRecord> slowest_backup() const;
     [[nodiscard]] std::int64_t shared_snapshot_position() const;
     [[nodiscard]] bool may_purge() const;
     void report_state(const std::vector<std::int64_t>& positions);
@@ -51,7 +56,9 @@ class Retention {
     const DiskSpace& space_;
     LogExtent& extent_;
     Scrubber& scrubber_;
-    const StoreUpkeep& stores_;
+    StoreUpkeep& stores_;
+    RetentionExchange& exchange_;
+    std::optional<std::int64_t> erasing_since_ns_;
     std::int64_t held_position_ = 0;
     std::int64_t held_until_ns_ = INT64_MIN;
     std::optional<DeletionRound> round_;

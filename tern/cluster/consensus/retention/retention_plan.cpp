@@ -37,6 +37,41 @@ std::optional<std::int64_t> next_to_keep(std::span<const std::int64_t> positions
     return std::nullopt;
 }
 
+std::int64_t read_max_age_ns(const Properties& properties, std::string_view name) {
+    const std::int64_t age_ns = properties.get_duration_ns(name, 0);
+    if (age_ns == 0 || age_ns >= kShortestMaxAgeNs) return age_ns;
+    throw ConfigurationError(std::string(name) +
+                             " must be 0, or at least 10s. Give it a unit, as in 30d");
+}
+
+std::optional<std::int64_t> oldest_allowed(std::span<const SnapshotAge> snapshots,
+                                           const Expiry& expiry) {
+    std::optional<std::int64_t> erasing;
+    std::optional<std::int64_t> ageing;
+    for (const SnapshotAge& each : snapshots) {
+        if (expiry.erase_before > 0 && each.log_start >= expiry.erase_before)
+            erasing = each.position;
+        if (expiry.oldest_data_ms < expiry.before_ms &&
+            (!ageing || each.time_ms >= expiry.before_ms))
+            ageing = each.position;
+    }
+    return std::max(erasing, ageing);
+}
+
+std::vector<SnapshotAge> snapshot_ages(const RecordingLog& log, std::int32_t service_count,
+                                       std::int64_t verified_position, TimeUnit unit,
+                                       const archive::SegmentGeometry& geometry) {
+    std::vector<SnapshotAge> ages;
+    for (const std::int64_t position : snapshot_positions(log, service_count)) {
+        if (position > verified_position || position < geometry.start_position) continue;
+        const std::int64_t timestamp =
+            log.snapshots_before(position, service_count).front().timestamp;
+        ages.push_back({position, timestamp / (kNanosPerMilli / nanos_per(unit)),
+                        std::max(geometry.start_position, geometry.segment_base(position))});
+    }
+    return ages;
+}
+
 std::vector<std::int64_t> obsolete_recordings(
     std::span<const RecordingLogEntry> entries,
     std::span<const archive::RecordingDescriptor> recordings,

@@ -205,6 +205,9 @@ int Leader::slow_tick(const ClusterNow& now) {
         !core_.awaits_checkpoint() && core_.outcomes.take_snapshot_request())
         set_toggle(ControlToggle::snapshot);
     int work = core_.awaits_checkpoint() ? 0 : check_control_toggle();
+    if (core_.state() == ModuleState::active && may_log_outcomes() && !is_draining_ &&
+        !is_aborting_ && !is_stopping_ && core_.fitness.space().can_take_snapshot())
+        work += eraser_.poll();
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_space(now.monotonic_ns);

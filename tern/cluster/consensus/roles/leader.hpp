@@ -13,6 +13,7 @@
 #include "tern/cluster/consensus/membership/membership_changes.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
+#include "tern/cluster/consensus/retention/eraser.hpp"
 #include "tern/cluster/consensus/roles/leadership_transfer.hpp"
 #include "tern/cluster/consensus/roles/own_entries.hpp"
 #include "tern/cluster/consensus/roles/stall_detector.hpp"
@@ -57,6 +58,10 @@ class Leader final : private LeaderControls {
     }
     ChangeAnswer set_limit(const ControlRequest& request) override;
     ChangeAnswer revoke(const std::string& name) override { return core_.revocations.revoke(name); }
+    ChangeAnswer erase(std::int64_t request_id) override { return eraser_.on_request(request_id); }
+    ChangeAnswer forget_backup(const std::string& name) override {
+        return core_.retention.forget(name);
+    }
     void log(const std::string& line) override { core_.notify(line); }
 
     [[nodiscard]] bool may_log_outcomes() const;
@@ -86,6 +91,7 @@ class Leader final : private LeaderControls {
     TerminationDuty& termination_;
     StallDetector stall_;
     AutomaticSnapshots snapshots_;
+    Eraser eraser_{core_, core_.standing, core_.outcomes, core_.retention};
     ControlDispatcher dispatcher_{*this};
     LeadershipTransfer transfer_{core_, dispatcher_};
     VersionRaise raise_{core_, transfer_, dispatcher_};

@@ -32,6 +32,10 @@ class StoreUpkeep {
     /// The next poll() resumes.
     void pause();
 
+    void set_thorough(bool is_thorough) noexcept { merge_.set_thorough(is_thorough); }
+    [[nodiscard]] bool has_cleared(std::int64_t position) const {
+        return merge_.has_cleared(position);
+    }
     /// Snapshots before this position may be deleted.
     [[nodiscard]] std::int64_t verified_position() const { return scrub_.verified_position(); }
     [[nodiscard]] StoreLengths lengths() const { return scrub_.lengths(); }

@@ -19,12 +19,14 @@ std::int64_t oldest_snapshot_position(const RecordingLog& log) {
 
 void BackgroundMerge::request(std::int64_t keep_from) {
     if (platform_.clock.nano_time() < retry_ns_) return;
-    const bool is_due = keep_from != kNullPosition && keep_from != keep_from_;
+    const bool is_due = keep_from != kNullPosition &&
+                        (keep_from != keep_from_ || (wants_thorough_ && !is_thorough_));
     if (is_due == is_running_) is_behind_ = is_due && !planted(Fault::late_merge_paced);
     if (is_running_ || !is_due) return;
     keep_from_ = keep_from;
+    is_thorough_ = wants_thorough_;
     for (const auto& each : StoreDirectory::all(platform_.storage, cluster_directory_))
-        merges_.emplace_back(each, keep_from, reserve_);
+        merges_.emplace_back(each, keep_from, reserve_, is_thorough_);
     start_job();
 }
 

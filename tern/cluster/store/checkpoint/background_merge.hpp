@@ -32,6 +32,12 @@ class BackgroundMerge {
     /// Starts a merge if one is due and none is running.
     void request(const RecordingLog& log) { request(oldest_snapshot_position(log)); }
     void request(std::int64_t keep_from);
+    /// While this is set, merges leave nothing of the checkpoints that they remove.
+    void set_thorough(bool is_thorough) noexcept { wants_thorough_ = is_thorough; }
+    /// Whether such a merge has removed the checkpoints before this position.
+    [[nodiscard]] bool has_cleared(std::int64_t position) const noexcept {
+        return !is_running_ && is_thorough_ && keep_from_ >= position;
+    }
     /// Returns true while a merge runs. If one has failed, it throws Error and tries again later.
     [[nodiscard]] bool poll();
     /// A paced merge writes one batch of pages for each poll(), unless the next one is already due.
@@ -50,7 +56,9 @@ class BackgroundMerge {
     std::optional<std::int64_t> keep_from_;  // The latest merge keeps this position.
     std::int64_t retry_ns_ = INT64_MIN;
     bool is_running_ = false;
-    bool is_behind_ = false;  // A merge has become due while another ran, and has not ended yet.
+    bool wants_thorough_ = false;
+    bool is_thorough_ = false;  // It applies to the latest merge.
+    bool is_behind_ = false;    // A merge has become due while another ran, and has not ended yet.
     std::atomic<bool> is_paced_ = false;
     std::deque<PackMerge> merges_;  // The job owns these while it runs.
     StoreJob job_{platform_.storage, StoreJob::Priority::low};

@@ -41,6 +41,7 @@ int CheckpointCopy::advance(int count) {
         const Visit visit = to_visit_.begin()->second;
         if (pool_.find({visit.place.address, visit.hash}, page, target_.position)) {
             read_bytes_ += std::ssize(page);
+            if (on_read_) on_read_(visit.place.address, page);
             plan_children(visit, page);
         } else {
             missing_.emplace(visit.place.address, visit);

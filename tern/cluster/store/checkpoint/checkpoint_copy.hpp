@@ -6,6 +6,7 @@
 // Errors: StorageError. Thread safety: none.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -29,6 +30,10 @@ class CheckpointCopy {
     [[nodiscard]] const StoreDirectory& directory() const { return pool_.directory(); }
     [[nodiscard]] const Checkpoint& target() const { return target_; }
 
+    /// The observer gets each page that the walk reads.
+    void on_read(std::function<void(PageAddress, const StorePage&)> observer) {
+        on_read_ = std::move(observer);
+    }
     /// Looks for up to this many pages, and returns how many it has looked for.
     int advance(int count);
     /// Like advance(), but throws DamagedPage if a page is missing.
@@ -62,6 +67,7 @@ class CheckpointCopy {
     PageAddress from_;
     std::map<PageAddress, Visit> to_visit_;
     std::map<PageAddress, Visit> missing_;
+    std::function<void(PageAddress, const StorePage&)> on_read_;
     std::int64_t read_bytes_ = 0;
     std::int64_t supplied_bytes_ = 0;
 };

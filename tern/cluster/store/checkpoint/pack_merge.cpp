@@ -10,8 +10,11 @@ namespace tern::cluster {
 bool PackMerge::run(const std::atomic<bool>& must_pause, const std::atomic<bool>& is_paced) {
     if (!std::exchange(has_begun_, true)) begin();
     const std::uint32_t batch = written_ / kPagesPerSync;
+    const auto must_return = [&] {
+        return must_pause || (is_paced && written_ / kPagesPerSync != batch);
+    };
     while (!packs_.empty()) {
-        if (must_pause || (is_paced && written_ / kPagesPerSync != batch)) return false;
+        if (must_return()) return false;
         try {
             if (step(packs_.front())) continue;
         } catch (const Error&) {
@@ -21,6 +24,28 @@ bool PackMerge::run(const std::atomic<bool>& must_pause, const std::atomic<bool>
         packs_.pop_front();
     }
     if (failure_) std::rethrow_exception(failure_);
+    return !clears_base_ || clear_base(must_return);
+}
+
+/// A page of zeros is never stored, so nothing else replaces its previous version.
+bool PackMerge::clear_base(FunctionRef<bool()> must_return) {
+    const StoreDirectory& directory = pool_.directory();
+    if (checkpoints_.empty() || !directory.storage().exists(directory.base_path())) return true;
+    if (!base_)
+        base_ = directory.storage().open(directory.base_path(), platform::Access::read_write);
+    for (const std::int64_t size = base_->size(); offset_of_slot(next_to_clear_) < size;
+         ++next_to_clear_) {
+        if (must_return()) return false;
+        if (checkpoints_.front().hash_at(next_to_clear_) != kZeroPageHash) continue;
+        StorePage page{};
+        base_->read_at(offset_of_slot(next_to_clear_), page);
+        const PageHash hash = hash_page(page);
+        if (hash == kZeroPageHash || std::ranges::count(needed_hashes(next_to_clear_), hash) > 0)
+            continue;
+        base_->write_at(offset_of_slot(next_to_clear_), StorePage{});
+        if (++written_ % kPagesPerSync == 0) base_->sync(false);
+    }
+    base_->sync(true);
     return true;
 }
 

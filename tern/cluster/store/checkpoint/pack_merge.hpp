@@ -16,15 +16,18 @@
 #include <optional>
 #include <vector>
 
+#include "tern/base/function_ref.hpp"
 #include "tern/cluster/store/checkpoint/page_pool.hpp"
 
 namespace tern::cluster {
 
 class PackMerge {
   public:
-    /// It keeps a pack whose pages would leave less than `reserve` bytes of the disk free.
-    PackMerge(const StoreDirectory& directory, std::int64_t keep_from, std::int64_t reserve)
-        : pool_(directory), keep_from_(keep_from), reserve_(reserve) {}
+    /// It keeps a pack whose pages would leave less than `reserve` bytes of the disk free. With
+    /// `clears_base`, it also zeroes the old versions of pages that have become zero since.
+    PackMerge(const StoreDirectory& directory, std::int64_t keep_from, std::int64_t reserve,
+              bool clears_base = false)
+        : pool_(directory), keep_from_(keep_from), reserve_(reserve), clears_base_(clears_base) {}
     PackMerge(const PackMerge&) = delete;
     PackMerge& operator=(const PackMerge&) = delete;
 
@@ -51,10 +54,13 @@ class PackMerge {
     void check_space(const PackIndex& index) const;
     [[nodiscard]] std::vector<PageHash> needed_hashes(PageAddress address);
     [[nodiscard]] bool move_to_base(PageAddress address, const StorePage& page);
+    [[nodiscard]] bool clear_base(FunctionRef<bool()> must_return);
 
     PagePool pool_;
     std::int64_t keep_from_;
     std::int64_t reserve_;
+    bool clears_base_;
+    PageAddress next_to_clear_ = 0;
     bool has_begun_ = false;
     std::vector<CheckpointReader> checkpoints_;
     std::deque<Checkpoint> packs_;
