@@ -35,6 +35,7 @@ std::unique_ptr<BackupNode> BackupNode::launch(BackupNodeContext context,
     if (!context.backup.error_handler) context.backup.error_handler = on_error;
     context.archive.frame_checksums = context.archive.frame_checksums.value_or(true);
     context.backup.archive_directory = context.archive.archive_directory;
+    context.backup.segment_length = context.archive.segment_file_length;
     node->both_ = ArchivingDriver::launch(
         {.driver = std::move(context.driver),
          .archive = std::move(context.archive),

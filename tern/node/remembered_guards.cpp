@@ -16,9 +16,10 @@ constexpr std::string_view kLogFormatGuard = "tern.cluster.log.format";
 constexpr std::string_view kSyncLevelGuard = "aeron.archive.file.sync.level";
 constexpr auto kGuardSwitches = std::to_array<std::string_view>(
     {kTrustedNetworkFlag.setting, kJoinFlag.setting, "tern.cluster.restart.needs.admission"});
-constexpr auto kGuardValues =
-    std::to_array<std::string_view>({kLogFormatGuard, kSyncLevelGuard, kRetentionGuard,
-                                     "tern.cluster.consumer.owners", kReadersGuard});
+constexpr auto kGuardValues = std::to_array<std::string_view>(
+    {kLogFormatGuard, kSyncLevelGuard, kRetentionGuard, "tern.cluster.consumer.owners",
+     kReadersGuard, "tern.cluster.retention.age", "tern.cluster.retention.events.age",
+     "tern.bucket.url", "tern.bucket.key.file", "tern.bucket.retention.age"});
 
 /// A value that is weaker than the default must be given at every start.
 bool is_worth_remembering(std::string_view guard, const Properties& properties) {

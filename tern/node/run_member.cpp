@@ -14,6 +14,7 @@
 #include "tern/node/member_directory.hpp"
 #include "tern/node/replay_flags.hpp"
 #include "tern/node/runtime/member_runtime.hpp"
+#include "tern/node/runtime/own_bucket.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/security_settings.hpp"
@@ -24,8 +25,9 @@ namespace tern::node {
 namespace {
 
 constexpr std::array kMemberFlags{
-    kDataFlag, kIdFlag,         kMembersFlag,      kCertsFlag,       kUsersFlag,         kJoinFlag,
-    kHttpFlag, kHttpOriginFlag, kHttpInsecureFlag, kCredentialsFlag, kTrustedNetworkFlag};
+    kDataFlag,           kIdFlag,     kMembersFlag,    kCertsFlag,        kUsersFlag,
+    kJoinFlag,           kHttpFlag,   kHttpOriginFlag, kHttpInsecureFlag, kCredentialsFlag,
+    kTrustedNetworkFlag, kBucketFlag, kBucketKeyFlag};
 
 constexpr std::string_view kMemberUsage =
     "Runs one member of a Tern cluster.\n\n"
@@ -43,6 +45,8 @@ constexpr std::string_view kMemberUsage =
     "  --http-origin LIST  Origins of the web pages that may use it, separated by commas\n"
     "  --http-insecure  Serve it without TLS on any address\n"
     "  --credentials FILE  An operator's name:secret, for --http with --users but no --certs\n"
+    "  --bucket URL     Back up to s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX\n"
+    "  --bucket-key FILE  The file from `tern bucket key`; default: $TERN_BUCKET_KEY_FILE\n"
     "  -Dname=value     Set one property; may be repeated\n"
     "  FILE             Read a property file\n";
 

@@ -10,6 +10,7 @@
 
 #include "tern/archive/tool/catalog_file.hpp"
 #include "tern/base/duration.hpp"
+#include "tern/cluster/backup/bucket_status.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -48,6 +49,16 @@ constexpr Metric kClusterInfo{"aeron_cluster", MetricType::info,
 constexpr Metric kNotServing{
     "aeron_cluster_not_serving", kGauge,
     "1 while this member sees that the cluster is not serving, with the cause"};
+constexpr Metric kBucketPosition{"aeron_bucket_position_bytes", kGauge,
+                                 "The bucket has the log up to here"};
+constexpr Metric kBucketAge{
+    "aeron_bucket_last_upload_age_seconds", kGauge,
+    "Age of the bucket's last upload, which also grows while the cluster is idle"};
+constexpr Metric kBucketLag{
+    "aeron_bucket_lag_seconds", kGauge,
+    "Age of the oldest committed entry that the bucket is not known to have"};
+constexpr Metric kBucketFailing{"aeron_bucket_failing", kGauge,
+                                "1 while uploads or deletions fail: `tern health` shows the cause"};
 constexpr Metric kErrorEntries{"aeron_error_log_entries", kGauge,
                                "Distinct errors in a component's log: `tern errors` shows them"};
 constexpr Metric kErrorTime{"aeron_error_log_last_timestamp_seconds", kGauge,
@@ -266,6 +277,14 @@ void NodeMetrics::add_member(const std::string& directory, const memory::Cluster
             {{"cluster_id", cluster_id}, {"cause", std::string(cluster::cause_of(*outage).name)}},
             1);
     add_snapshot(directory, fields.cluster_id, service_count);
+    if (const auto bucket = cluster::BucketStatus::read(platform_.storage, directory)) {
+        const Labels of_cluster{{"cluster_id", cluster_id}};
+        metrics_.add(kBucketPosition, of_cluster, bucket->position);
+        metrics_.add(kBucketLag, of_cluster, seconds(bucket->lag_ms(platform_.clock.epoch_ms())));
+        metrics_.add(kBucketFailing, of_cluster, bucket->problem().empty() ? 0 : 1);
+        if (bucket->uploaded_ms > 0)
+            metrics_.add(kBucketAge, of_cluster, age_s(bucket->uploaded_ms));
+    }
 }
 
 void NodeMetrics::add_snapshot(const std::string& directory, std::int32_t cluster_id,

@@ -22,6 +22,7 @@
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
+#include "tern/tools/bucket_options.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 
@@ -84,11 +85,14 @@ void derive_backup_settings(Properties& properties, const std::string& endpoints
     set_default("aeron.dir.delete.on.shutdown", "true");
 }
 
-void run_backup(const ConfigurationArguments& configuration, std::string endpoints) {
+void run_backup(const ConfigurationArguments& configuration, std::string endpoints,
+                const BucketOptions& bucket_options) {
     const platform::Platform platform = platform::posix::make_platform();
     node::ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_configuration(configuration, platform);
+    bucket_options.apply(properties);
+    const auto bucket = node::BucketSettings::read(properties, platform);
     if (endpoints.empty() && !properties.find("aeron.cluster.consensus.endpoints"))
         endpoints = properties.get("aeron.cluster.ingress.endpoints", "");
     if (!endpoints.empty()) derive_backup_settings(properties, endpoints, platform.network);
@@ -116,6 +120,8 @@ void run_backup(const ConfigurationArguments& configuration, std::string endpoin
     if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.backup.cluster_directory, context.archive.archive_directory},
                       platform);
+    context.backup.bucket = node::start_upload(bucket, context.backup.cluster_directory,
+                                               context.archive.archive_directory, platform);
     if (!profile.empty()) say("profile: {}", profile);
     while (true) {
         const auto node = launch_once_free(
@@ -187,11 +193,14 @@ void add_backup_command(Command& tern) {
         .value_name("DIR");
     command.add_option("-e,--endpoints", *endpoints, "Ingress endpoints of the members")
         .value_name("LIST");
+    auto bucket = std::make_shared<BucketOptions>();
+    bucket->add_to(command);
     add_certs_option(command, configuration->certs);
     add_credentials_option(command, configuration->credentials);
     add_configuration_arguments(command, *configuration);
     command.footer(backup_help());
-    command.run([configuration, endpoints] { run_backup(*configuration, *endpoints); });
+    command.run(
+        [configuration, endpoints, bucket] { run_backup(*configuration, *endpoints, *bucket); });
 }
 
 }  // namespace tern::tools

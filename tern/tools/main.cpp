@@ -46,6 +46,7 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_console_command(tern);
         add_log_command(tern);
         add_restore_command(tern);
+        add_bucket_command(tern);
         add_store_command(tern);
         add_cluster_tool_command(tern);
         add_archive_tool_commands(tern);

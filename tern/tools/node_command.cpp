@@ -12,6 +12,7 @@
 #include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/runtime/thread_room.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bucket_options.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/http_options.hpp"
@@ -28,6 +29,7 @@ struct NodeOptions {
     bool trusts_network = false;
     std::optional<std::string> service;
     HttpOptions http;
+    BucketOptions bucket;
 };
 
 Properties read_node_configuration(const NodeOptions& options, const platform::Platform& platform) {
@@ -38,6 +40,7 @@ Properties read_node_configuration(const NodeOptions& options, const platform::P
     if (options.trusts_network)
         cluster::set_from_flag(properties, node::kTrustedNetworkFlag, "true");
     options.http.apply(properties);
+    options.bucket.apply(properties);
     return properties;
 }
 
@@ -139,6 +142,7 @@ void add_node_command(Command& tern) {
         .add_option("--credentials", options->configuration.credentials,
                     "An operator's name:secret, for --http with --users but no --certs")
         .value_name("FILE");
+    options->bucket.add_to(command);
     add_configuration_arguments(command, options->configuration);
     command.footer(node_help());
     command.run([options] { run(*options); });

@@ -18,6 +18,7 @@
 #include "tern/node/runtime/driver_network.hpp"
 #include "tern/node/runtime/member_log.hpp"
 #include "tern/node/runtime/member_plan.hpp"
+#include "tern/node/runtime/own_bucket.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/self_restart.hpp"
@@ -170,6 +171,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     if (label_commit() == kCommit) {
         set_label_commit(fmt::format("{}-{}", kCommit, release_version()));
     }
+    BucketSettings::resolve(properties, platform);
     const auto directory = MemberDirectory::open(properties, program.service, platform);
     const std::string service = directory ? directory->member().service
                                           : program.service.value_or(std::string(kExternalService));
@@ -188,6 +190,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     ErrorLines errors(platform.clock, fallback_logger(properties));
     ErrorLines callback_errors(platform.clock, fallback_logger(properties));
     OwnHosts hosts(properties);
+    const auto bucket = BucketSettings::read(properties, platform);
     auto source_ports = SourcePorts::from_properties(properties);
     Restarts restarts{before.restarts, restarts_by_exec(program, properties)};
     check_settings(properties, context, program.make_service != nullptr);
@@ -229,6 +232,8 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     gateway.start(platform);
     context.guest = gateway.guest();
     context.module.has_faulty_http_authority = [&] { return gateway.has_faulty_authority(); };
+    context.module.bucket =
+        start_upload(bucket, cluster_directory, context.archive.archive_directory, platform);
     if (directory) {
         directory->claim();
         say("{}", directory->describe());

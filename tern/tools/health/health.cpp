@@ -7,6 +7,7 @@
 #include <optional>
 #include <variant>
 
+#include "tern/cluster/backup/bucket_status.hpp"
 #include "tern/cluster/backup/cluster_backup.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/impairments.hpp"
@@ -259,6 +260,34 @@ Verdict verdict_of_backup(const MemberCounters& counters, std::int64_t now_ms) {
     return {true, text};
 }
 
+/// Adds the age of the last upload to `meaning`. The result is empty while the bucket keeps up.
+std::string bucket_problem(const platform::Platform& platform, const std::string& directory,
+                           std::string& meaning) {
+    constexpr std::int64_t kLongestLagMs = 10'000;
+    const auto status = cluster::BucketStatus::read(platform.storage, directory);
+    if (!status) return {};
+    const std::int64_t now_ms = platform.clock.epoch_ms();
+    meaning += status->uploaded_ms == 0 ? "; nothing is in the bucket yet"
+                                        : fmt::format("; the last upload was {} s ago",
+                                                      (now_ms - status->uploaded_ms) / 1000);
+    if (!status->problem().empty())
+        return "the bucket has a problem: " + printable(status->problem());
+    if (status->lag_ms(now_ms) < kLongestLagMs) return {};
+    return fmt::format("the bucket lacks the last {} s of the log; check its speed and the network",
+                       status->lag_ms(now_ms) / 1000);
+}
+
+/// A member serves without its bucket, so only a backup counts as unhealthy.
+Verdict with_bucket(Verdict verdict, const platform::Platform& platform,
+                    const std::string& directory, bool is_backup) {
+    const std::string problem = bucket_problem(platform, directory, verdict.meaning);
+    if (problem.empty()) return verdict;
+    verdict.meaning += (is_backup ? "; " : "; warning: ") + problem;
+    verdict.is_healthy = verdict.is_healthy && !is_backup;
+    if (verdict.warning.empty()) verdict.warning = problem;
+    return verdict;
+}
+
 /// If several members are examined, one that sees an outage decides.
 std::optional<cluster::Outage> outage_of(const std::vector<ComponentHealth>& components) {
     std::optional<cluster::Outage> outage;
@@ -325,10 +354,13 @@ class Examination {
         using memory::ClusterComponent;
         try {
             if (component == ClusterComponent::consensus_module) {
-                return verdict_of_member(directory, fields);
+                return with_bucket(verdict_of_member(directory, fields), platform_, directory,
+                                   /*is_backup=*/false);
             }
             if (component == ClusterComponent::backup) {
-                return verdict_of_backup({platform_.storage, fields}, platform_.clock.epoch_ms());
+                return with_bucket(
+                    verdict_of_backup({platform_.storage, fields}, platform_.clock.epoch_ms()),
+                    platform_, directory, /*is_backup=*/true);
             }
             auto slow = cluster::find_slow_callback(
                 DriverFiles(platform_.storage, fields.aeron_directory).cnc().counters(),

@@ -9,11 +9,10 @@
 #include "tern/node/stored_member.hpp"
 #include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/platform/posix/terminal.hpp"
-#include "tern/tools/archive_tool/progress.hpp"
 #include "tern/tools/clients/consumer_advice.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
+#include "tern/tools/log/bucket_source.hpp"
 #include "tern/tools/log/log_command.hpp"
 #include "tern/tools/log/log_text.hpp"
 #include "tern/tools/log/restore_point.hpp"
@@ -27,24 +26,28 @@ struct RestoreOptions {
     std::string target;
     std::string archive;
     std::vector<std::string> before;  // An empty value must not pass for none.
+    BucketOptions bucket;
     bool json = false;
     bool accepts_loss = false;
 };
 
-void print_omitted(const cluster::StoredLog& source, const cluster::RestorePlan& plan) {
+void print_omitted(const cluster::StoredLog& source, const cluster::RestorePlan& plan,
+                   std::int64_t source_end) {
     constexpr std::size_t kPayloadLength = 64;
     const auto& log = plan.parts.front();
     for (const auto& loss : plan.losses) say("Accepted as lost: {}.", printable(loss));
     if (log.to >= log.recording.end) {
         if (!source.directories().earlier_copy.empty()) {
             say("What the backup has after its gap was omitted.");
+        } else if (source_end > log.to) {
+            say("What the bucket has after that position was omitted.");
         } else if (plan.losses.empty()) {
             say("Nothing of the source's log was omitted.");
         }
         return;
     }
     say("The last {} of the source's log were omitted, from this entry on:",
-        format_bytes(log.recording.end - log.to));
+        format_bytes(source_end - log.to));
     try {
         cluster::StoredMessageReader reader(source.storage(), log.recording, log.to + 1);
         auto entry = reader.next();
@@ -65,7 +68,8 @@ void print_omitted(const cluster::StoredLog& source, const cluster::RestorePlan&
 }
 
 void print_restored(const RestoreOptions& options, const cluster::StoredLog& source,
-                    const cluster::RestorePlan& plan, cluster::ClusterIdentity identity) {
+                    const cluster::RestorePlan& plan, cluster::ClusterIdentity identity,
+                    std::int64_t source_end) {
     using Json = nlohmann::ordered_json;
     const auto& log = plan.parts.front();
     if (options.json) {
@@ -73,7 +77,7 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
                           {"identity", to_string(identity)},
                           {"snapshot_position", plan.snapshots.empty() ? Json() : Json(log.from)},
                           {"position", log.to},
-                          {"omitted_bytes", std::max<std::int64_t>(0, log.recording.end - log.to)},
+                          {"omitted_bytes", std::max<std::int64_t>(0, source_end - log.to)},
                           {"closed_sessions", plan.open_sessions.size()},
                           {"resumed", plan.is_suspended},
                           {"warnings", plan.warnings},
@@ -85,7 +89,7 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
     say("Restored and verified {}the log up to position {}.",
         plan.snapshots.empty() ? "" : fmt::format("the snapshot at position {} and ", log.from),
         log.to);
-    print_omitted(source, plan);
+    print_omitted(source, plan, source_end);
     if (plan.is_suspended)
         say("The source was suspended at that position. The new cluster is not.");
     say("Stop the old members and their clients. Start one member with --data {}, --members, "
@@ -94,28 +98,20 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
     say("{}", consumer_advice(log.to));
 }
 
-void run_restore(const RestoreOptions& options) {
-    if (options.before.size() > 1 || options.target.empty())
-        throw ConfigurationError("usage: tern restore SOURCE NEW [--before POSITION|TIME]");
-    const auto point = options.before.empty() ? cluster::RestorePoint{}
-                                              : parse_restore_point(options.before.front());
-    const platform::Platform platform = platform::posix::make_platform();
-    auto& storage = platform.storage;
-    const auto source = cluster::copy_that_begins_before(
-        node::open_stored_log(storage, options.source, options.archive), point.before_position,
-        point.before_epoch_ms);
-    cluster::check_restore_target(source, options.target);
+struct BucketFindings {
+    std::vector<std::string> warnings;
+    std::vector<std::string> losses;
+    std::int64_t log_end = 0;
+};
 
-    Progress bar(
-        platform::posix::stderr_is_terminal() ? ProgressStyle::terminal : ProgressStyle::lines,
-        platform.clock, [](std::string_view text) { write_text(stderr, text); });
-    std::pair<std::string_view, std::int64_t> shown;
-    const auto progress = [&](std::string_view step, std::int64_t done, std::int64_t total) {
-        if (std::exchange(shown, {step, total}) != std::pair(step, total))
-            bar.begin(step, total, Progress::Unit::bytes);
-        bar.set(done);
-    };
-    const auto plan = cluster::plan_restore(source, point, progress, options.accepts_loss);
+void restore_from(const cluster::StoredLog& source, const RestoreOptions& options,
+                  cluster::RestorePoint point, const platform::Platform& platform,
+                  StepProgress& bar, const BucketFindings& found = {}) {
+    auto& storage = platform.storage;
+    const cluster::RestoreProgress progress = std::ref(bar);
+    auto plan = cluster::plan_restore(source, point, progress, options.accepts_loss);
+    std::ranges::copy(found.warnings, std::back_inserter(plan.warnings));
+    std::ranges::copy(found.losses, std::back_inserter(plan.losses));
     // A restore must not switch certificates or users off, or admit a revoked name again.
     const auto revoked = cluster::read_revoked_names(storage, source.directories().cluster);
     const auto identity = cluster::restore(platform, plan, options.target, progress, [&] {
@@ -133,7 +129,52 @@ void run_restore(const RestoreOptions& options) {
     });
     bar.clear();
     for (const auto& warning : plan.warnings) warn("{}", warning);
-    print_restored(options, source, plan, identity);
+    print_restored(options, source, plan, identity,
+                   std::max(plan.parts.front().recording.end, found.log_end));
+}
+
+/// The download lies in the new directory, so that the store's pages can be moved instead of
+/// copied.
+void restore_from_bucket(const RestoreOptions& options, cluster::RestorePoint point,
+                         const platform::Platform& platform, StepProgress& bar) {
+    auto& storage = platform.storage;
+    cluster::check_restore_target(storage, options.target);
+    BucketFindings found;
+    const BucketSource source(options.source, options.bucket, platform,
+                              options.accepts_loss ? &found.losses : nullptr);
+    found.log_end = source.head().manifest.log_end;
+    const bool existed = storage.exists(options.target);
+    const std::string directory = platform::join_path(options.target, "download");
+    try {
+        cluster::mark_as_restoring(storage, options.target);
+        auto [directories, warnings] =
+            download(source.bucket(), source.head(), platform, point, directory, std::ref(bar));
+        found.warnings = std::move(warnings);
+        restore_from({storage, std::move(directories)}, options, point, platform, bar, found);
+    } catch (...) {
+        for (const auto part : {std::string_view("download"), cluster::kArchiveSubdirectory,
+                                cluster::kClusterSubdirectory})
+            storage.remove_all(platform::join_path(options.target, part));
+        if (!existed) storage.remove_directory(options.target);
+        throw;
+    }
+    storage.remove_all(directory);
+}
+
+void run_restore(const RestoreOptions& options) {
+    if (options.before.size() > 1 || options.target.empty())
+        throw ConfigurationError("usage: tern restore SOURCE NEW [--before POSITION|TIME]");
+    const auto point = options.before.empty() ? cluster::RestorePoint{}
+                                              : parse_restore_point(options.before.front());
+    const platform::Platform platform = platform::posix::make_platform();
+    StepProgress bar(platform.clock);
+    if (node::BucketAddress::is_url(options.source))
+        return restore_from_bucket(options, point, platform, bar);
+    const auto source = cluster::copy_that_begins_before(
+        node::open_stored_log(platform.storage, options.source, options.archive),
+        point.before_position, point.before_epoch_ms);
+    cluster::check_restore_target(source, options.target);
+    restore_from(source, options, point, platform, bar);
 }
 
 constexpr std::string_view kRestoreHelp =
@@ -145,6 +186,7 @@ constexpr std::string_view kRestoreHelp =
     "that a quorum has outvoted.\n\n"
     "Examples:\n"
     "  tern restore /mnt/backup data\n"
+    "  tern restore s3://backups/shop data --bucket-key bucket.key\n"
     "  tern restore data.old data --before 1048576\n"
     "  tern restore data.old data --before 2026-03-01T14:05:00Z\n\n"
     "Exit codes: 0 success, 1 the source cannot be restored to that point, 2 usage error.";
@@ -157,7 +199,7 @@ void add_restore_command(Command& tern) {
         tern.add_command("restore", "Make a new cluster from a backup or a member's directory");
     command
         .add_option("source", options->source,
-                    "Data directory or cluster directory of a member or a backup")
+                    "Directory of a member or a backup, or the URL of a bucket")
         .required();
     command.add_option("new", options->target, "Data directory to create").required();
     command
@@ -169,6 +211,7 @@ void add_restore_command(Command& tern) {
         .add_option("--archive", options->archive,
                     "The source's archive directory; default: the one beside its cluster directory")
         .value_name("DIR");
+    options->bucket.add_key_to(command);
     command.add_flag("--accept-loss", options->accepts_loss,
                      "Restore what is left of a source that is known to have lost data");
     command.add_flag("--json", options->json, "Print the result as JSON");

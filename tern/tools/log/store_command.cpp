@@ -5,11 +5,9 @@
 #include "tern/node/stored_member.hpp"
 #include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/platform/posix/signals.hpp"
-#include "tern/platform/posix/terminal.hpp"
-#include "tern/tools/archive_tool/progress.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
+#include "tern/tools/log/bucket_source.hpp"
 #include "tern/tools/log/log_command.hpp"
 #include "tern/tools/report.hpp"
 #include "tern/tools/sql/import_command.hpp"
@@ -23,24 +21,13 @@ struct StoreExportOptions {
     std::string archive;
     std::int32_t service_id = 0;
     std::int64_t until = INT64_MAX;
+    BucketOptions bucket;
     bool json = false;
 };
 
 /// Returns the position of the store.
 std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions& options,
-                        platform::File& file, platform::Clock& clock) try {
-    Progress bar(
-        platform::posix::stderr_is_terminal() ? ProgressStyle::terminal : ProgressStyle::lines,
-        clock, [](std::string_view text) { write_text(stderr, text); });
-    std::string_view current;
-    const auto show = [&](std::string_view step, std::int64_t done, std::int64_t all) {
-        if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
-        if (std::exchange(current, step) != step) {
-            bar.clear();
-            bar.begin(std::string(step), all, Progress::Unit::bytes);
-        }
-        bar.set(done);
-    };
+                        platform::File& file, StepProgress& show) try {
     const cluster::StoreHistory store(log, options.service_id, options.until,
                                       options.file + ".working", show);
     cluster::StorePage page;
@@ -49,7 +36,11 @@ std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions&
         file.write_at(offset, page);
         show("Exporting", offset, store.file().size());
     }
-    bar.clear();
+    show.clear();
+    if (const std::string& reason = log.directories().cut_short;
+        !reason.empty() && options.until > log.end())
+        throw Error(
+            fmt::format("{}. Pass --until {} to export what precedes that", reason, log.end()));
     if (!log.directories().earlier_copy.empty() && options.until != INT64_MAX &&
         options.until > log.end()) {
         throw Error(fmt::format("that position lies in a gap of the backup, which begins at {}",
@@ -72,12 +63,39 @@ std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions&
     throw Error(fmt::format("cannot export from {}: {}", options.source, error.what()));
 }
 
+/// The download lies beside the file, where there is likely to be room.
+std::int64_t copy_from_source(const StoreExportOptions& options, platform::File& file,
+                              const platform::Platform& platform) {
+    auto& storage = platform.storage;
+    StepProgress progress(platform.clock);
+    const std::int64_t before = options.until == INT64_MAX ? INT64_MAX : options.until + 1;
+    if (!node::BucketAddress::is_url(options.source)) {
+        return copy_store(
+            cluster::copy_that_begins_before(
+                node::open_stored_log(storage, options.source, options.archive), before),
+            options, file, progress);
+    }
+    const BucketSource source(options.source, options.bucket, platform);
+    const std::string directory =
+        fmt::format("{}.download-{:x}", options.file, platform.random.next_u64());
+    try {
+        storage.create_directories(directory, platform::Visibility::owner_only);
+        const auto [directories, warnings] =
+            download(source.bucket(), source.head(), platform, {.before_position = before},
+                     directory + "/copy", std::ref(progress));
+        for (const std::string& warning : warnings) warn("{}", warning);
+        const std::int64_t position = copy_store({storage, directories}, options, file, progress);
+        storage.remove_all(directory);
+        return position;
+    } catch (...) {
+        storage.remove_all(directory);
+        throw;
+    }
+}
+
 void export_store(const StoreExportOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     auto& storage = platform.storage;
-    const auto log = cluster::copy_that_begins_before(
-        node::open_stored_log(storage, options.source, options.archive),
-        options.until == INT64_MAX ? INT64_MAX : options.until + 1);
     if (storage.exists(options.file))
         throw Error(
             fmt::format("{} exists already. Delete it, or choose another name", options.file));
@@ -85,7 +103,7 @@ void export_store(const StoreExportOptions& options) {
     const auto file = storage.create(partial, {.visibility = platform::Visibility::owner_only});
     std::int64_t position = 0;
     try {
-        position = copy_store(log, options, *file, platform.clock);
+        position = copy_from_source(options, *file, platform);
         storage.rename(partial, options.file);
     } catch (...) {
         storage.remove(partial);
@@ -113,7 +131,7 @@ void add_store_command(Command& tern) {
     Command command = store.add_command("export", "Write the store as an SQLite file");
     command
         .add_option("SOURCE", options->source,
-                    "Data directory or cluster directory of a member or a backup")
+                    "Directory of a member or a backup, or the URL of a bucket")
         .required();
     command.add_option("FILE", options->file, "The file to create").required();
     command
@@ -125,6 +143,7 @@ void add_store_command(Command& tern) {
         .in_range(0, 9);
     command.add_option("--until", options->until, "Leave out the entries after this log position")
         .value_name("POSITION");
+    options->bucket.add_key_to(command);
     command.add_flag("--json", options->json, "Print the result as JSON");
     command.footer(
         "It writes the latest state that the source knows to be committed, and prints its log\n"

@@ -67,6 +67,13 @@ groups:
     annotations:
       summary: "Cluster {{ $labels.cluster_id }} is not serving: {{ $labels.cause }}"
       description: "`tern status` explains the cause, and says what to do."
+  - alert: AeronBucketBehind
+    expr: aeron_bucket_lag_seconds > 30 or aeron_bucket_failing > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }}: the backup of cluster {{ $labels.cluster_id }} in its bucket is behind or failing"
+      description: "`tern health` shows the age of the last upload, and the cause."
   - alert: AeronSnapshotsDiffer
     expr: aeron_cluster_snapshot_differing_member and aeron_cluster_snapshot_comparison == 2
     for: 15s

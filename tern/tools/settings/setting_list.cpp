@@ -19,6 +19,7 @@
 #include "tern/node/clustered_node.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_bucket.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/self_restart.hpp"
@@ -146,6 +147,8 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
         (void)cluster::BackupContext::from_properties(p);
         (void)p.get(node::kCredentialsFlag.setting, "");
     });
+    for (const std::string_view part : {"node", "backup"})
+        add(part, [&](const Properties& p) { (void)node::BucketSettings::read(p, platform); });
     add("client", [](const Properties& p) {
         (void)client::Context::from_properties(p);
         (void)archive::ArchiveClientContext::from_properties(p);

@@ -615,6 +615,11 @@ constexpr SettingMeaning kCluster[] = {
      "Sets how many snapshots a member or backup keeps. It deletes older ones, and the log before "
      "the oldest "
      "that it keeps. 0 keeps everything. With `--data`, the default is 3."},
+    {"tern.cluster.retention.age",
+     "Sets the maximum age of the log and the snapshots of a member or backup, such as 30d. The "
+     "newest snapshot always stays. 0 is no limit."},
+    {"tern.cluster.retention.events.age",
+     "Sets the maximum age of the events that every consumer has acknowledged. 0 is no limit."},
     {"tern.cluster.scrub.interval",
      "Sets how often a member reads its whole log and all its snapshots to look for damage. The "
      "first pass begins an hour after the start, unless this is shorter."},
@@ -757,6 +762,13 @@ constexpr SettingMeaning kService[] = {
 };
 
 constexpr SettingMeaning kBackup[] = {
+    {"tern.bucket.url",
+     "Names the bucket to which a member or backup uploads, as `--bucket` does."},
+    {"tern.bucket.key.file",
+     "Names the file with that bucket's encryption key, as `--bucket-key` does."},
+    {"tern.bucket.retention.age",
+     "Sets the maximum age of the log and the snapshots in that bucket. The newest snapshot always "
+     "stays. 0 is no limit."},
     {"aeron.cluster.consensus.endpoints",
      "Lists the consensus endpoints of the members to back up, as HOST:PORT entries separated by "
      "commas. It is required."},
@@ -839,7 +851,8 @@ constexpr SettingMeaning kHttpApi[] = {
      "Lists the callers that may name their own user in the header Tern-Caller, as operators may."},
     {"tern.http.max.sessions",
      "Limits the cluster sessions that a gateway keeps, one for each caller. Further callers take "
-     "turns. In a member, the default is lower if aeron.cluster.max.sessions is."},
+     "turns, and all calls of handlers share two more. In a member, the default is lower if "
+     "aeron.cluster.max.sessions is."},
     {"tern.http.buffer.length", "Limits the bytes held for requests and responses above 8 KiB."},
     {"tern.http.timeout", "Sets how long a request waits for the cluster, at least 2s."},
     {"tern.http.transfer.timeout",
