@@ -47,7 +47,7 @@ CONSTANT = re.compile(
 NOTE = re.compile(r"\b(TODO|FIXME|XXX)\b(?!.*#\d+)")
 
 # Sections of docs/protocol: its README.md has what each prefix is.
-SECTION = re.compile(r"\b((?:VER|TRN|DRV|DSR|SEC|CLI|ARF|ARC|CLF|CON|CST|SBY|TLG|OBS|QRY|HTP|HND)-\d+(?:\.\d+)?)")
+SECTION = re.compile(r"\b((?:VER|TRN|DRV|DSR|SEC|CLI|ARF|ARC|CLF|CON|CST|SBY|TLG|OBS|QRY|HTP|HND|ERA|BKT)-\d+(?:\.\d+)?)")
 CITING = ("tern", "sim", "tests", "examples", "docs")
 TEXTS = (".cpp", ".hpp", ".java", ".md")
 

@@ -88,8 +88,8 @@ def integration(tier: Tier) -> None:
         jobs=WAITING_JOBS,
     )
     tier.step("manual", "python3", "tests/docs/run_pages.py", "build/debug/bin")
-    tier.step("console", "tests/metrics/console_test.py", "build/debug/bin/tern")
-    tier.step("application", "tests/application/check", "example", "build/debug/bin")
+    with tier.step_beside("console", "tests/metrics/console_test.py", "build/debug/bin/tern"):
+        tier.step("application", "tests/application/check", "example", "build/debug/bin")
 
 
 def install(tier: Tier) -> None:
@@ -130,11 +130,14 @@ def bindings(tier: Tier) -> None:
 
 
 def clients(tier: Tier) -> None:
-    for setup in ["clients", "browser"]:
+    for setup in ["clients", "browser", "s3"]:
         subprocess.run(["./dev", setup], cwd=ROOT, check=True)
     tier.build("debug", "tern", "http_member", "typed_member")
     tier.build_ahead()
-    with tier.step_beside("conformance", "clients/check", "test", "build/debug/bin/tern"):
+    with (
+        tier.step_beside("conformance", "clients/check", "test", "build/debug/bin/tern"),
+        tier.step_beside("bucket", "tests/http/bucket_test.py", "build/debug/bin"),
+    ):
         tier.step("gateway", "tests/http/http_test.py", "build/debug/bin")
         tier.step("lint", "clients/check", "lint")
         tier.step("application lint", "tests/application/check", "lint")
