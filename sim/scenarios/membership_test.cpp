@@ -188,8 +188,12 @@ TEST(Membership, ChangesWhileAMemberWaitsOnAFullDisk) {
                   [&] { return has_line(member.node->findings(), "when its disk has room"); });
         disk.options().capacity = capacity;
         trio.await_voters();
-        if (member.node->lives() != lives) run.violation("the member has restarted");
-        if (status_of(member).membership_version != 1) run.violation("it has missed the change");
+        run.await("the others to offer the change again", kStoryPatienceNs, [&] {
+            return member.node->lives() != lives || !member.node->is_running() ||
+                   status_of(member).membership_version == 1;
+        });
+        if (member.node->lives() != lives || !member.node->is_running())
+            run.violation("the member has restarted");
         trio.end();
     });
 }

@@ -77,6 +77,9 @@ TEST_F(ClusterBackupOnTheMachine,
     backup_.set("aeron.cluster.backup.interval", "200ms");
     backup_.start();
     backup_.await_line("up to date at");
+    rig_.await("the members to know the backup", [&] {
+        return (rig_.output(0) + rig_.output(1) + rig_.output(2)).contains("for the backup");
+    });
     backup_.end();
     EXPECT_TRUE(has_first_segment(backup_.files()));
     for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
@@ -98,6 +101,10 @@ TEST_F(ClusterBackupOnTheMachine,
         return rig_.member(0).files.counter(memory::counter_type::kClusterCommitPosition);
     };
     const auto stopped_at = committed();
+    const auto name =
+        rig_.platform().system.host_name() + ":" + backup_.files().cluster_directory();
+    const auto directory = rig_.member(0).files.cluster_directory();
+    expect_exit(*start_tern({"cluster-tool", directory, "forget-backup", name}), 0);
     for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
         rig_.await("the members to purge their logs",
                    [&] { return log_starts_beyond(rig_.member(id).files, stopped_at); });
