@@ -45,6 +45,7 @@ void read_in_order(const SealedBucket& bucket, platform::Storage& storage,
 std::vector<std::string> part_names(const SnapshotSummary& snapshot,
                                     const SnapshotContents& contents, std::size_t part) {
     std::vector<std::string> names;
+    names.reserve(static_cast<std::size_t>(contents.parts[part].object_count));
     for (std::int64_t i = 0; i < contents.parts[part].object_count; ++i)
         names.push_back(part_name(snapshot, part, i));
     return names;
@@ -53,6 +54,7 @@ std::vector<std::string> part_names(const SnapshotSummary& snapshot,
 std::vector<std::string> page_names(const SnapshotSummary& snapshot,
                                     const SnapshotContents::Store& store) {
     std::vector<std::string> names;
+    names.reserve(static_cast<std::size_t>(store.object_count));
     for (std::int64_t i = 0; i < store.object_count; ++i)
         names.push_back(pages_name(snapshot, store.service_id, i));
     return names;

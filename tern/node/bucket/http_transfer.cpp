@@ -67,6 +67,7 @@ HttpTransfers::HttpTransfers(std::string ca_file, std::function<bool()> must_sto
     static_cast<void>(curl());
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): The constructor has loaded the library.
 HttpTransfers::~HttpTransfers() {
     for (void* const handle : idle_handles_) curl().easy_cleanup(handle);
 }
