@@ -22,7 +22,7 @@ import unittest
 from typing import Any
 
 import s3_rig
-from http_rig import PATIENCE, Caller, Server, enter_test_machine, until
+from http_rig import PATIENCE, ROOT, Caller, Server, enter_test_machine, until
 from s3_rig import CREDENTIALS, FILER, S3_PORT, SERVERS, Proxy, decrypted, objects, request
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
@@ -330,6 +330,25 @@ class BucketTest(Rig):
         self.await_upload(self.sql("CREATE TABLE t(a)"))
         self.fail_with(f"could not reach the backup {self.through_proxy}", "cluster-tool d0 erase")
         self.assertIn("keeps the versions of deleted objects", self.succeed("health d0"))
+
+    def test_what_an_earlier_release_stored_still_opens(self) -> None:
+        shutil.unpack_archive(ROOT / "tests/stored/bucket-dd1bff35.tar.xz")
+        for path in pathlib.Path("objects").rglob("*"):
+            if path.is_file():
+                name = path.relative_to("objects")
+                request("PUT", f"{FILER}/{self.prefix}/{name}", path.read_bytes())
+        self.succeed(f"bucket list {self.url} --verify")
+        rows = ["in the full snapshot", "in the changed pages", "in the log"]
+        self.assertEqual(self.exported("SELECT a FROM t"), rows)
+        self.members(1)  # It replays an erasure, and still knows the bucket that it had.
+        self.assertEqual(
+            self.api.call(b"SELECT 1", idempotency_key="k").json["error"], "reply_lost"
+        )
+        self.fail_with(
+            "could not reach the backup http://127.0.0.1:8333/backups/stored",
+            "cluster-tool d0 erase",
+        )
+        self.assertEqual(self.exported("SELECT a FROM t", source="d0"), rows)
 
     def test_each_copy_has_a_maximum_age(self) -> None:
         self.members(
