@@ -34,7 +34,7 @@ class Browser:
         self.url += f"/session/{session['sessionId']}"
 
     def close(self) -> None:
-        """It would outlive its driver, and write its profile anew."""
+        """Chromium would outlive its driver, and write its profile again."""
         urllib.request.urlopen(urllib.request.Request(self.url, method="DELETE")).close()
 
     def _ask(self, path: str, body: dict[str, Any] | None = None) -> Any:
