@@ -38,11 +38,13 @@ class LendingRunnerTest : public testing::Test, protected Clock, protected Agent
         for (int i = 0; i < 100; ++i) count += is_served_by_host(true, is_welcome) ? 1 : 0;
         return count > 50;
     }
-    /// The own thread keeps serving until it has had a CPU and noticed the loan.
+    /// The own thread keeps serving until it has had a CPU and noticed the loan. If it serves many
+    /// requests in one slice, they count as a batch, which only the passing of time ends.
     bool becomes_lent() {
         const auto end_ns = posix::PosixClock().nano_time() + 60 * kNanosPerSecond;
         while (posix::PosixClock().nano_time() < end_ns) {
             if (is_lent()) return true;
+            now_ns_ += kNanosPerSecond;
         }
         return false;
     }
@@ -96,6 +98,8 @@ TEST_F(LendingRunnerTest, LeavesTheHostUnderLoadAndReturnsAfterIt) {
 TEST_F(LendingRunnerTest, ServesBatchesOnItsOwnThread) {
     work_ = 1'000;
     EXPECT_FALSE(is_lent());
+    work_ = 1;
+    EXPECT_TRUE(becomes_lent());
 }
 
 TEST_F(LendingRunnerTest, ClosesOnItsOwnThreadAndToleratesLaterVisits) {
