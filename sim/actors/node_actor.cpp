@@ -65,6 +65,7 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
     context.container->service = options_.make_service(*process());
     context.container->make_service = [this] { return options_.make_service(*process()); };
     context.container->on_undo = [] {};
+    context.module.bucket = bucket;
     context.threading = node::NodeThreading::single;
     context.is_owner_driven = true;
     // A real scheduler does not sleep while a socket is readable, which the simulator cannot see.

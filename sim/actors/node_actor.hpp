@@ -10,6 +10,7 @@
 
 #include "sim/harness/actor.hpp"
 #include "sim/harness/node_layout.hpp"
+#include "tern/cluster/backup/backup_record.hpp"
 #include "tern/node/clustered_node.hpp"
 
 namespace tern::sim {
@@ -82,6 +83,8 @@ class NodeActor final : public Actor {
     cluster::LogProgress progress{};
     /// Between two steps of its closing it waits until this says so. Empty: it does not wait.
     std::function<bool(node::CloseStep done)> may_close_on;
+    /// Its module drives this bucket from its next start on.
+    cluster::BucketLink bucket;
 
   private:
     class Turn;

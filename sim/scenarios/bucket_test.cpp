@@ -56,12 +56,13 @@ class Idle final : public cluster::StateMachine {
     void load(ConstBytes /*record*/) override {}
 };
 
-Uploader uploader_of(const SealedBucket& bucket, virtual_world::Host& host, NodeActor& member) {
+Uploader uploader_of(const SealedBucket& bucket, virtual_world::Host& host, NodeActor& member,
+                     std::int64_t max_age_ns = 0) {
     const auto& layout = member.layout();
     return {bucket,
             host.start("uploader").platform(),
             {layout.cluster_directory(), layout.archive_directory()},
-            0};
+            max_age_ns};
 }
 
 /// Returns the error, if there is one.
@@ -98,6 +99,50 @@ TEST(Bucket, StaysSoundWhileItsWritersChangeAndRequestsFail) {
             if (!damage.empty()) return run.violation(damage.front());
         }
         trio.end();
+    });
+}
+
+TEST(Bucket, AndItsMemberExpireNothingUntilAQuorumOfClocksSaysSo) {
+    expect_to_depend_on(Fault::own_clock_expires_data, [](sim::Run& run) {
+        constexpr std::int64_t kHourNs = 3'600 * kNanosPerSecond;
+        Trio trio(run, {.max_unanswered = 1,
+                        .may_fail = true,
+                        .settings = {{"tern.cluster.retention.age", "3600s"}}});
+        StagedMember& odd = *trio.first;
+        const SealedBucket bucket(std::make_shared<FlakyStore>(run), {});
+        auto uploader = uploader_of(bucket, *odd.host, *odd.node, kHourNs);
+        odd.node->bucket = [&](const cluster::BucketOrders& orders) {
+            uploader.take(orders);
+            return cluster::BucketReport{};
+        };
+        const auto restart = [&](StagedMember& member, std::int64_t jump_ns) {
+            trio.stop(member);
+            member.host->clock().jump(jump_ns);
+            trio.bring_back();
+            trio.await_voters();
+        };
+        const auto upload_for_a_while = [&] {
+            for (int i = 0; i < 30; ++i) {
+                uploader.poll();
+                trio.pass(100 * kNanosPerMilli);
+            }
+            return read_head(bucket).index.snapshots.size();
+        };
+        restart(odd, 0);
+        for (int i = 0; i < 3; ++i) {
+            trio.snapshot(run);
+            upload_for_a_while();
+        }
+        const std::size_t before = upload_for_a_while();
+        odd.node->notices.clear();
+        restart(odd, 2 * kHourNs);
+        if (upload_for_a_while() < before || has_line(odd.node->notices, "deleted"))
+            run.violation("one clock has expired snapshots");
+        restart(*trio.second, 2 * kHourNs);
+        run.await("two clocks to expire snapshots", kStoryPatienceNs,
+                  [&] { return has_line(odd.node->notices, "deleted"); });
+        if (upload_for_a_while() >= before) run.violation("the bucket keeps expired snapshots");
+        odd.node->kill();
     });
 }
 

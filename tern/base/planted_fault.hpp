@@ -427,6 +427,7 @@
     X(known_backup_outrun, "cluster", "members delete the log that a stopped backup needs")        \
     X(erasure_keeps_replies, "cluster", "stored replies outlast an erasure")                       \
     X(bucket_history_unchecked, "cluster", "a bucket takes the log of another cluster")            \
+    X(own_clock_expires_data, "cluster", "a clock that is ahead deletes data early")               \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {

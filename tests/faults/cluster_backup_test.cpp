@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tern/base/duration.hpp"
+#include "tern/cluster/consensus/retention/retention_file.hpp"
 #include "tests/support/backup_process.hpp"
 #include "tests/support/cluster_rig.hpp"
 
@@ -77,9 +78,13 @@ TEST_F(ClusterBackupOnTheMachine,
     backup_.set("aeron.cluster.backup.interval", "200ms");
     backup_.start();
     backup_.await_line("up to date at");
-    rig_.await("the members to know the backup", [&] {
-        return (rig_.output(0) + rig_.output(1) + rig_.output(2)).contains("for the backup");
-    });
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        rig_.await("the members to know the backup", [&] {
+            const cluster::RetentionFile file(rig_.platform().storage,
+                                              rig_.member(id).files.cluster_directory());
+            return !file.ledger().backups().empty();
+        });
+    }
     backup_.end();
     EXPECT_TRUE(has_first_segment(backup_.files()));
     for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {

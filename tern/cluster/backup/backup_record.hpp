@@ -61,8 +61,7 @@ struct BucketOrders {
     std::int64_t committed = -1;      ///< The log is committed and recorded up to here.
     std::int64_t last_snapshot = -1;  ///< Later snapshots must not be uploaded yet.
     std::int64_t erase_before = 0;
-
-    bool operator==(const BucketOrders&) const = default;
+    std::int64_t epoch_ms = 0;  ///< Ages count up to this time, which more than one clock confirms.
 };
 
 struct BucketReport {

@@ -9,17 +9,18 @@ void BackupReporter::poll(MemberQuery& query, std::int64_t position) {
     const std::int64_t now_ns = platform_.clock.nano_time();
     RetentionLedger& ledger = file_.ledger();
     committed_ = std::max(committed_, position);
-    if (ctx_.bucket && now_ns >= next_bucket_ns_) {
-        next_bucket_ns_ = now_ns + 10 * kNanosPerMilli;
-        bucket_ = ctx_.bucket({committed_, INT64_MAX, ledger.points().erase_before});
-    }
-    if (position < 0) return;  // The member may belong to another cluster.
-    if (const auto orders = query.take_orders()) {
+    const bool is_copying = position >= 0;  // Until then, the member may be another cluster's.
+    if (const auto orders = is_copying ? query.take_orders() : std::nullopt) {
         heard_ns_ = now_ns;
         member_epoch_ms_ = orders->epoch_ms;
         ledger.merge(RetentionPoints{orders->erase_before});
     }
-    if (!heard_ns_ || now_ns < next_report_ns_) return;
+    if (ctx_.bucket && now_ns >= next_bucket_ns_) {
+        next_bucket_ns_ = now_ns + 10 * kNanosPerMilli;
+        bucket_ =
+            ctx_.bucket({committed_, INT64_MAX, ledger.points().erase_before, cautious_epoch_ms()});
+    }
+    if (!is_copying || !heard_ns_ || now_ns < next_report_ns_) return;
     next_report_ns_ = now_ns + kNanosPerSecond / 2;
     BackupRecord own{
         .id = ledger.records().empty() ? platform_.random.next_u64() : ledger.records().front().id,

@@ -77,6 +77,7 @@ class ConsensusModule::Impl {
     void check_services_have_log();
     void report_each_second();
     void save_committed_position();
+    void announce_retention();
     void drive_bucket();
     void refresh_spare();
     [[nodiscard]] std::optional<StatusExchange::OwnLog> own_log() const;
@@ -411,6 +412,7 @@ int ConsensusModule::Impl::slow_tick() {
     }
     publish_standing();
     if (core_.ctx.bucket) drive_bucket();
+    if (core_.retention.has_news()) announce_retention();
     refresh_spare();
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);
@@ -469,11 +471,13 @@ void ConsensusModule::Impl::report_each_second() {
     const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
     if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
     save_committed_position();
-    try {
-        core_.retention.announce();
-    } catch (const platform::StorageError& failure) {
-        core_.errors.report(failure);
-    }
+    announce_retention();
+}
+
+void ConsensusModule::Impl::announce_retention() try {
+    core_.retention.announce();
+} catch (const platform::StorageError& failure) {
+    core_.errors.report(failure);
 }
 
 /// A snapshot whose outcomes a quorum has not confirmed, or has outvoted, must not reach the

@@ -283,8 +283,9 @@ void ConsensusModuleContext::validate() const {
     require(service_count > 0,
             "zero services are only supported when ConsensusModuleExtension is enabled");
     require((retained_snapshots <= 0 && max_age_ns == 0) || scrub_bytes_per_second > 0,
-            "tern.cluster.retention.snapshots needs a tern.cluster.scrub.rate above 0, because a "
-            "snapshot replaces older data only after it has been read back");
+            "tern.cluster.retention.snapshots and tern.cluster.retention.age need a "
+            "tern.cluster.scrub.rate above 0, because a snapshot replaces older data only after it "
+            "has been read back");
 }
 
 std::string ConsensusModuleContext::name() const {

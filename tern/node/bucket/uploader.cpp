@@ -272,8 +272,7 @@ std::optional<SnapshotSummary> Uploader::due_snapshot(const Index& index) const 
         return snapshot;
     const bool is_repeated =
         snapshot->position == index.snapshots.back().position && !index.snapshots.back().is_full &&
-        needs_full_snapshot(index,
-                            cluster::expiry_time_ms(platform_.clock.epoch_ms(), max_age_ns_));
+        needs_full_snapshot(index, cluster::expiry_time_ms(orders_.epoch_ms, max_age_ns_));
     return is_repeated ? snapshot : std::nullopt;
 }
 
@@ -327,8 +326,8 @@ std::optional<SnapshotSummary> Uploader::due_start(const Index& index) const {
         if (each.is_full) ages.push_back({each.position, each.time_ms, each.position});
     }
     const auto start = cluster::oldest_allowed(
-        ages, {orders_.erase_before,
-               cluster::expiry_time_ms(platform_.clock.epoch_ms(), max_age_ns_), index.start_ms});
+        ages, {orders_.erase_before, cluster::expiry_time_ms(orders_.epoch_ms, max_age_ns_),
+               index.start_ms});
     if (start <= index.start()) return std::nullopt;
     return *std::ranges::find(index.snapshots, start, &SnapshotSummary::position);
 }

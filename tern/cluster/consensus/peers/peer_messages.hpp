@@ -232,6 +232,8 @@ struct PeerStatus {
     OtherOutcomes other_outcomes = OtherOutcomes::none;
     Outage outage = kServing;
     bool has_other_time = false;  ///< Its wall clock and this member's are far apart.
+    /// Its wall clock is at least this far ahead of this member's monotonic clock.
+    std::optional<std::int64_t> epoch_offset_ms{};
 
     [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };

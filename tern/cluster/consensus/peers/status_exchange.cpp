@@ -232,6 +232,8 @@ void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
     status->has_other_time =
         reply.epoch_ms != 0 && (reply.epoch_ms < asked_ms - kMaxClockDifferenceMs ||
                                 reply.epoch_ms > now_ms + kMaxClockDifferenceMs);
+    if (reply.epoch_ms > 0)
+        status->epoch_offset_ms = reply.epoch_ms - (core_.now_ns() / kNanosPerMilli);
     status->has_same_list = reply.members_digest == members_digest_;
     // While a cluster is being founded, its first election waits for every member.
     member->abstains = status->has(status_flags::kAbstains) && core_.standing.has_data();

@@ -121,8 +121,8 @@ void Eraser::begin_due_job() {
     if ((!is_periodic && (now_ns < next_retry_ns_ || !lacks_cut_for_erasure())) ||
         !find_obstacle().empty())
         return;
-    job_ = {.events_before_ns =
-                std::max<std::int64_t>(1, expiry_time_ms(now_ms, event_age_ns)) * kNanosPerMilli,
+    const std::int64_t expiry_ms = expiry_time_ms(exchange_.agreed_epoch_ms(), event_age_ns);
+    job_ = {.events_before_ns = std::max<std::int64_t>(1, expiry_ms) * kNanosPerMilli,
             .step = expires_events ? Step::tables : Step::changes,
             .begun_ns = now_ns};
 }

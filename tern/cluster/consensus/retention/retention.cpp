@@ -103,14 +103,10 @@ std::optional<std::int64_t> Retention::oldest_allowed(std::int64_t verified_posi
     if (extent_.get().recording_id != replica_.log_recording_id() ||
         extent_.geometry().segment_length <= 0)
         return std::nullopt;
-    const auto& peers = standing_.peers();
-    const bool has_wrong_clock = 2 * peers.count([](const PeerStatus& peer) {
-        return peer.has_other_time;
-    }) > peers.other_voter_count();
     return cluster::oldest_allowed(
         snapshot_ages(log, ctx.service_count, verified_position, ctx.time_unit, extent_.geometry()),
         {erasing_since_ns_ ? exchange_.ledger().points().erase_before : 0,
-         has_wrong_clock ? 0 : expiry_time_ms(replica_.platform.clock.epoch_ms(), ctx.max_age_ns),
+         expiry_time_ms(exchange_.agreed_epoch_ms(), ctx.max_age_ns),
          log.entries().front().timestamp / (kNanosPerMilli / nanos_per(ctx.time_unit))});
 }
 

@@ -4,6 +4,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
+
+#include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
 
@@ -31,7 +34,24 @@ std::vector<DataHolder> RetentionExchange::holders() const {
     return all;
 }
 
+std::int64_t RetentionExchange::agreed_epoch_ms() const {
+    const std::int64_t own_ms = replica_.platform.clock.epoch_ms();
+    if (planted(Fault::own_clock_expires_data)) return own_ms;
+    const PeerTable& peers = standing_.peers();
+    std::vector<std::int64_t> ahead_ms(peers.is_learner() ? 0 : 1, 0);
+    const std::int64_t own_offset_ms = own_ms - (replica_.now_ns() / kNanosPerMilli);
+    for (const Peer& peer : peers.all()) {
+        if (!peer.is_learner && peer.status && peer.status->epoch_offset_ms)
+            ahead_ms.push_back(std::min(*peer.status->epoch_offset_ms, own_offset_ms) -
+                               own_offset_ms);
+    }
+    if (ahead_ms.size() < peers.quorum()) return 0;
+    std::ranges::sort(ahead_ms, std::greater{});
+    return own_ms + ahead_ms[peers.quorum() - 1];
+}
+
 void RetentionExchange::announce() {
+    announced_version_ = ledger().version();
     if (ledger().points() == RetentionPoints{} && ledger().records().empty()) return;
     if (links_ != nullptr) {
         links_->broadcast(RetentionNotice{ledger().points(), ledger().erased_before(),
@@ -97,13 +117,13 @@ void RetentionExchange::report(const BackupRecord& record) {
 
 BackupOrders RetentionExchange::on_report(ConstBytes record) {
     if (record.size() == sizeof(BackupRecord)) report(load<BackupRecord>(record.data()));
-    return {ledger().points().erase_before, replica_.platform.clock.epoch_ms()};
+    return {ledger().points().erase_before, agreed_epoch_ms()};
 }
 
 /// A bucket that has never been reached needs the log too.
 void RetentionExchange::drive_bucket(std::int64_t committed, std::int64_t last_snapshot) {
-    const auto [record, is_failing] =
-        replica_.ctx.bucket({committed, last_snapshot, ledger().points().erase_before});
+    const auto [record, is_failing] = replica_.ctx.bucket(
+        {committed, last_snapshot, ledger().points().erase_before, agreed_epoch_ms()});
     if (replica_.now_ns() < next_bucket_report_ns_) return;
     next_bucket_report_ns_ = replica_.now_ns() + kNanosPerSecond / 2;
     if (!is_failing || ledger().find(record.id) == nullptr) return report(record);

@@ -59,9 +59,16 @@ class RetentionExchange {
 
     [[nodiscard]] const RetentionLedger& ledger() const noexcept { return file_.ledger(); }
     [[nodiscard]] std::vector<DataHolder> holders() const;
+    /// The time by which data expires. Both this member's clock and those of a quorum have reached
+    /// it, so a minority's clocks delete nothing early. It is 0 until a quorum has replied.
+    [[nodiscard]] std::int64_t agreed_epoch_ms() const;
+    /// Whether the ledger has changed since the last announce().
+    [[nodiscard]] bool has_news() const noexcept {
+        return ledger().version() != announced_version_;
+    }
 
     // These throw StorageError if the ledger cannot be saved.
-    /// Call it once a second.
+    /// Call it once a second, and when there is news.
     void announce();
     void set_points(const RetentionPoints& points);
     void on_erased();
@@ -86,6 +93,7 @@ class RetentionExchange {
     const LogExtent& extent_;
     const std::unique_ptr<MemberLinks>& links_;
     RetentionFile file_{replica_.platform.storage, replica_.files.directory()};
+    std::int64_t announced_version_ = ledger().version();
     std::map<std::int32_t, Heard> members_;
     std::map<std::uint64_t, std::int64_t> backups_heard_ns_;
     std::int64_t next_bucket_report_ns_ = INT64_MIN;
