@@ -129,6 +129,11 @@ ClusterMember* find_member(std::span<ClusterMember> members, std::int32_t id) {
     return found == members.end() ? nullptr : &*found;
 }
 
+const ClusterMember* find_member(const ClusterMembers& members, std::int32_t id) {
+    const auto found = std::ranges::find(members, id, &ClusterMember::id);
+    return found == members.end() ? nullptr : &*found;
+}
+
 bool lists_member(std::span<const ClusterMember> members, const ClusterMember& member) {
     return std::ranges::any_of(members, [&](const ClusterMember& listed) {
         return listed.id == member.id && listed.endpoints == member.endpoints;

@@ -83,6 +83,7 @@ using ClusterMembers = std::vector<ClusterMember>;
                                           std::string_view member_endpoints);
 
 [[nodiscard]] ClusterMember* find_member(std::span<ClusterMember> members, std::int32_t id);
+[[nodiscard]] const ClusterMember* find_member(const ClusterMembers& members, std::int32_t id);
 /// Whether the list has a member with the same id and the same endpoints.
 [[nodiscard]] bool lists_member(std::span<const ClusterMember> members,
                                 const ClusterMember& member);

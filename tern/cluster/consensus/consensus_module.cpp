@@ -40,7 +40,7 @@ constexpr std::int64_t kMarkFileUpdateIntervalNs = 1'000'000'000;
 class ConsensusModule::Impl {
   public:
     Impl(ConsensusModuleContext context, platform::Platform platform)
-        : core_(std::move(context), platform) {}
+        : io_(std::move(context), platform) {}
 
     int do_work();
     bool prepare_to_stop() {
@@ -114,7 +114,8 @@ class ConsensusModule::Impl {
     [[nodiscard]] bool are_successors_saving() const;
     void leave_log();
 
-    ModuleCore core_;
+    ModuleIo io_;
+    ModuleCore core_{io_};
     std::string name_ = core_.ctx.name();
     Phase phase_ = Phase::starting;
     ServiceMessages service_messages_{
@@ -134,7 +135,7 @@ class ConsensusModule::Impl {
                         [this](std::int64_t position) { retention_.hold(position); }};
     StoreUpkeep stores_{core_, [this] { return fetch_.is_copying(); }, core_.fitness.space(),
                         core_.log_extent, pages_};
-    SnapshotFetch fetch_{core_, core_.standing, core_.conditions, pages_};
+    SnapshotFetch fetch_{core_, core_.standing, core_.conditions, pages_, core_.snapshots};
     LogRepair log_repair_{core_, core_.standing, core_.links, [this] {
                               const auto log = own_log();
                               return log ? log->end.position : rules::Position{};
@@ -161,11 +162,11 @@ class ConsensusModule::Impl {
                          stores_,
                          core_.retention};
     BackupSessions backups_{core_, retention_};
-    Requests outside_requests_{core_, leader_, backups_, readers_};
+    Requests outside_requests_{core_, leader_, backups_, readers_, core_.sessions, core_.retention};
     NodeRequests requests_{core_};
     OutcomeWatch outcomes_{core_, core_.standing, core_.confirmations, core_.links};
     ConsensusInvariants invariants_;
-    ModuleConnection connection_{core_, handlers()};
+    ModuleConnection connection_{io_, core_, handlers()};
     CloseSteps closing_{core_};
 
     std::int64_t slow_tick_deadline_ns_ = 0;
@@ -227,7 +228,7 @@ int ConsensusModule::Impl::recover() {
     start_election(recovery.plan(), -1);
     startup_.reset();
     core_.tell_of_election("node started");
-    core_.set_state(ModuleState::active);
+    core_.activate();
     phase_ = Phase::running;
     return 1;
 }
@@ -552,10 +553,10 @@ void ConsensusModule::Impl::publish_standing() {
 std::optional<ServingWatch::Office> ConsensusModule::Impl::office() const {
     if (phase_ != Phase::running || election_ != nullptr) return std::nullopt;
     if (leader_)
-        return {{.log_session_id = core_.leader_log->publication()->session_id(),
+        return {{.log_session_id = core_.leader_log()->publication()->session_id(),
                  .committed = core_.commit_position().value(),
                  .lacks_space = leader_->lacks_space()}};
-    return {{.log_session_id = core_.follower_log->session_id(),
+    return {{.log_session_id = core_.follower_log()->session_id(),
              .committed = core_.terms.notified_commit_position().value(),
              .leader_silence_ns = follower_->leader_silence_ns()}};
 }
@@ -563,7 +564,8 @@ std::optional<ServingWatch::Office> ConsensusModule::Impl::office() const {
 /// Any follower may win the election, and would then make the clients wait for its snapshot.
 bool ConsensusModule::Impl::are_successors_saving() const {
     return core_.state() == ModuleState::active &&
-           core_.delegated_position() > core_.latest_snapshot_position() && core_.has_quorum() &&
+           core_.snapshots.delegated_position() > core_.latest_snapshot_position() &&
+           core_.has_quorum() &&
            std::ranges::any_of(core_.voters(), [&](const ClusterMember& member) {
                return member.is_busy &&
                       member.is_active(core_.now_ns(), core_.ctx.leader_heartbeat_timeout_ns);
@@ -626,13 +628,10 @@ void ConsensusModule::Impl::quiesce() {
 
 /// Harmless when repeated.
 void ConsensusModule::Impl::leave_log() {
-    closing_.attempt("log publication", [&] {
-        core_.log_publisher.disconnect();
-        core_.leader_log.reset();
-    });
+    closing_.attempt("log publication", [&] { core_.close_leader_log(); });
     closing_.attempt("log subscription", [&] {
         follower_.reset();
-        core_.follower_log.reset();
+        core_.close_follower_log();
     });
     closing_.attempt("log replays", [&] {
         election_.reset();
@@ -661,7 +660,7 @@ void ConsensusModule::Impl::close() {
         leave_log();
         // In every ownership mode: the archive hears of it before its client's streams vanish.
         closing_.attempt("archive client", [&] { closing_.close_archive(); });
-        closing_.attempt("state", [&] { core_.set_state(ModuleState::closed); });
+        closing_.attempt("state", [&] { core_.close(); });
     }
     // What belongs to the client is given up in any case, and before the client.
     leader_.reset();
@@ -671,13 +670,13 @@ void ConsensusModule::Impl::close() {
     stores_.pause();
     requests_.cancel();
     snapshotting_.cancel();
-    core_.leader_log.reset();
+    core_.close_leader_log();
     follower_.reset();
-    core_.follower_log.reset();
-    core_.recording.reset();
-    core_.links.reset();
+    core_.close_follower_log();
+    core_.close_recording();
+    io_.links.reset();
     core_.fitness.close();
-    core_.archive.reset();
+    io_.archive.reset();
     outside_requests_.close();
     ingress_.disconnect();
     connection_.disconnect();
@@ -690,7 +689,7 @@ void ConsensusModule::Impl::close() {
         if (phase_ == Phase::running) refresh_spare();
     });
     core_.files.close();
-    core_.aeron.reset();
+    io_.aeron.reset();
 }
 
 // --- inspection
@@ -709,7 +708,7 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
         .commit_position = core_.commit_position().value(),
         .append_position = core_.append_position().value_or(rules::Position(kNullPosition)).value(),
         .log_recording_id = core_.log_recording_id(),
-        .snapshot_count = core_.snapshot_count(),
+        .snapshot_count = core_.snapshots.count(),
         .error_count = core_.errors.count(),
         .open_session_count = core_.sessions.session_count(),
         .timer_count = core_.timers->size(),

@@ -410,7 +410,7 @@ void Ingress::on_admin_request(ConstBytes message, const client::Header& header)
     } else if (type != msg::AdminRequestType::snapshot) {
         egress_.admin_response(response, *request, Code::error,
                                fmt::format("Unknown request type: {}", msg::to_string(type)));
-    } else if (core_.request_toggle(ControlToggle::snapshot)) {
+    } else if (core_.toggle.request(ControlToggle::snapshot)) {
         if (role != PeerRole::none) {
             const PeerIdentity caller =
                 session->caller.is_named() ? session->caller : header.context()->peer();

@@ -147,15 +147,15 @@ void LogReader::on_session_close(ConstBytes message) {
 void LogReader::on_cluster_action(ConstBytes message, const client::Header& frame) {
     const auto action = decode_log_message<msg::ClusterActionRequest>(message);
     if (action.action == msg::ClusterAction::suspend) {
-        core_.set_state(ModuleState::suspended);
+        core_.suspend();
     } else if (action.action == msg::ClusterAction::resume) {
-        core_.set_state(ModuleState::active);
+        core_.resume();
     } else if (action.action == msg::ClusterAction::snapshot &&
                action.flags == kActionFlagsDefault) {
         core_.begin_snapshot(rules::Term(action.leadership_term_id),
                              rules::Position(action.log_position));
     } else if (action.action == msg::ClusterAction::snapshot && is_delegation(action.flags)) {
-        core_.on_delegation(action.log_position, taker_of(action.flags) == kAllFollowers);
+        core_.snapshots.on_delegation(action.log_position, taker_of(action.flags) == kAllFollowers);
         // A member that is catching up is late, and the leader has probably asked another.
         if (is_delegated_to(action.flags, core_.ctx.member_id) && !core_.is_electing() &&
             show_as_ordinary(message, frame)) {
@@ -182,7 +182,6 @@ void LogReader::on_new_leadership_term(ConstBytes message) {
     }
     core_.versions.on_term_read(event.app_version);
     core_.events.on_replay(event, core_.is_electing());
-    core_.set_term(rules::Term(event.leadership_term_id));
     core_.on_term_event(event);
     if (on_new_term_) on_new_term_(event);
 }

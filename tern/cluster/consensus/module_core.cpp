@@ -11,6 +11,43 @@
 
 namespace tern::cluster {
 
+void ModuleCore::open_leader_log(LeaderLogChannel channel) {
+    TERN_ASSERT(is_electing() && role() == Role::leader, "only an election's winner opens a log");
+    TERN_ASSERT(!leader_log_ && !follower_log_, "a member has one log at a time");
+    leader_log_ = std::make_unique<LeaderLog>(*aeron, ctx.log_stream_id, std::move(channel),
+                                              follower_log_endpoints());
+}
+
+void ModuleCore::open_follower_log(std::int32_t session_id) {
+    TERN_ASSERT(is_electing() && role() == Role::follower, "a follower joins during an election");
+    TERN_ASSERT(!leader_log_ && !follower_log_, "a member has one log at a time");
+    follower_log_ = std::make_unique<FollowerLog>(*aeron, ctx.log_channel, ctx.log_stream_id,
+                                                  session_id, own_member().endpoints);
+}
+
+LogRecording& ModuleCore::open_recording() {
+    TERN_ASSERT(is_electing() && (leader_log_ || follower_log_), "there is a live log to record");
+    TERN_ASSERT(!recording_, "the previous recording has been stopped");
+    recording_ = std::make_unique<LogRecording>(*aeron, *archive);
+    return *recording_;
+}
+
+void ModuleCore::close_leader_log() {
+    log_publisher.disconnect();
+    leader_log_.reset();
+}
+
+void ModuleCore::enter_elected_term() {
+    TERN_ASSERT(is_electing() && (leader_log_ || follower_log_), "an election has found a leader");
+    enter_term(terms.term());
+}
+
+ClusterMember& ModuleCore::report_own_log(rules::Term term, rules::Position end) {
+    ClusterMember& own = reporting_members()[own_index()];
+    own.update_position(term.value(), end.value(), now_ns());
+    return own;
+}
+
 std::optional<rules::LogEnd> ModuleCore::committed_log() const {
     const auto base = base_of(terms.term());
     if (!base || commit_position() <= *base) return std::nullopt;
@@ -37,17 +74,17 @@ void ModuleCore::adopt(const Configuration& configuration, ClusterIdentity ident
         throw AgentTermination("expected termination", true);
     }
     standing.use_configuration();
-    links->set_members(members);
-    if (leader_log) leader_log->set_followers(follower_log_endpoints());
+    links->set_members(members());
+    if (leader_log_) leader_log_->set_followers(follower_log_endpoints());
     if (!is_electing())
-        sessions.set_leadership(term().value(), leader_id(), encode_ingress_endpoints(members));
+        sessions.set_leadership(term().value(), leader_id(), encode_ingress_endpoints(members()));
     notify(fmt::format("the membership is now at version {} ({})", configuration.id.version,
-                       describe_members(members)));
+                       describe_members(members())));
 }
 
 std::vector<std::string> ModuleCore::follower_log_endpoints() const {
     std::vector<std::string> endpoints;
-    for (const auto& member : members) {
+    for (const auto& member : members()) {
         if (member.id != ctx.member_id) endpoints.push_back(member.endpoints.log);
     }
     return endpoints;
@@ -81,9 +118,8 @@ int ModuleCore::update_leader_position() {
                             : append_position();
     if (!append) return 0;
     const auto now = now_ns();
-    auto& own = own_member();
-    own.update_position(term().value(), append->value(), now);
-    own.progress.on_report({.position = *append, .is_of_leaders_term = true});
+    report_own_log(term(), *append)
+        .progress.on_report({.position = *append, .is_of_leaders_term = true});
     const auto quorum =
         planted(Fault::commit_without_quorum) ? *append : std::min(quorum_position(now), *append);
     const bool has_advanced = quorum > commit_position();
@@ -128,7 +164,7 @@ bool ModuleCore::announce_recorded(rules::Position recorded) {
     // Under load, one witness is enough. The other follower saves work by waiting for the tick.
     constexpr std::int64_t kLoadedLength = 4096;
     const bool is_loaded = recorded.value() - early_commit_position().value() > kLoadedLength;
-    set_early_commit_position(recorded);
+    allow_early_commit(recorded);
     if (!is_loaded) broadcast_position_ = recorded;
     confirmations.announce(recorded, is_loaded ? confirmations.best_witness() : nullptr);
     return true;

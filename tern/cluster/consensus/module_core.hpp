@@ -20,7 +20,6 @@
 #include "tern/cluster/consensus/leader_log.hpp"
 #include "tern/cluster/consensus/outcomes/outcome_log.hpp"
 #include "tern/cluster/consensus/peers/log_extent.hpp"
-#include "tern/cluster/consensus/peers/member_links.hpp"
 #include "tern/cluster/consensus/peers/member_standing.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/replication/follower_log.hpp"
@@ -55,8 +54,7 @@ struct ElectionCause {
 
 class ModuleCore : public ReplicaState {
   public:
-    ModuleCore(ConsensusModuleContext context, platform::Platform host)
-        : ReplicaState(std::move(context), host) {}
+    explicit ModuleCore(ModuleIo& io) : ReplicaState(io) {}
 
     Callers callers{ctx.auth_file, platform.storage};
     EventRights event_rights{ctx, callers};
@@ -68,16 +66,28 @@ class ModuleCore : public ReplicaState {
     Suspicions suspicions{2 * ctx.leader_heartbeat_interval_ns};
     rules::TermState terms;  ///< set when the recovery plan is known
     ElectionMemory elections{ctx, is_single_member()};
-    std::unique_ptr<MemberLinks> links;  ///< once there is a client
     Confirmations confirmations{*this, links};
-    OutcomeLog outcomes{*this, standing, confirmations};
+    OutcomeLog outcomes{*this, standing, confirmations, log_publisher};
     Revocations revocations{*this, standing, links};
     RetentionExchange retention{*this, standing, log_extent, links};
 
     // These exist from the election in which the member takes a role until the next one begins.
-    std::optional<LogRecording> recording;
-    std::optional<LeaderLog> leader_log;
-    std::unique_ptr<FollowerLog> follower_log;
+    [[nodiscard]] LogRecording* recording() { return recording_.get(); }
+    [[nodiscard]] LeaderLog* leader_log() { return leader_log_.get(); }
+    [[nodiscard]] const LeaderLog* leader_log() const { return leader_log_.get(); }
+    [[nodiscard]] FollowerLog* follower_log() { return follower_log_.get(); }
+    [[nodiscard]] const FollowerLog* follower_log() const { return follower_log_.get(); }
+    void open_leader_log(LeaderLogChannel channel);
+    void open_follower_log(std::int32_t session_id);
+    LogRecording& open_recording();
+    void close_leader_log();
+    void close_follower_log() { follower_log_.reset(); }
+    void close_recording() { recording_.reset(); }
+
+    /// From now on this member appends or applies the entries of the term that it leads or follows.
+    void enter_elected_term();
+    /// This member's log ends here, which it counts like the report of any other member.
+    ClusterMember& report_own_log(rules::Term term, rules::Position end);
 
     /// The part of the log that no leader can truncate, once an entry of this member's term is in
     /// it.
@@ -109,11 +119,11 @@ class ModuleCore : public ReplicaState {
     void hear_leader(rules::Term term);
 
     template <typename Message>
-    bool send(const ClusterMember& to, const Message& message) {
+    bool send(const ClusterMember& to, const Message& message) const {
         return links != nullptr && links->send(to, message);
     }
     template <typename Message>
-    void broadcast(const Message& message) {
+    void broadcast(const Message& message) const {
         if (links != nullptr) links->broadcast(message);
     }
 
@@ -149,7 +159,7 @@ class ModuleCore : public ReplicaState {
     /// What the archive has recorded of the log that this node leads or follows; nullopt while it
     /// does not.
     [[nodiscard]] std::optional<rules::Position> append_position() const {
-        const auto position = recording ? recording->append_position() : std::nullopt;
+        const auto position = recording_ ? recording_->append_position() : std::nullopt;
         return position ? std::optional(rules::Position(*position)) : std::nullopt;
     }
 
@@ -157,6 +167,9 @@ class ModuleCore : public ReplicaState {
     /// Leader: returns whether it has sent what lets a follower commit early (CON-7.12).
     bool announce_recorded(rules::Position recorded);
 
+    std::unique_ptr<LogRecording> recording_;
+    std::unique_ptr<LeaderLog> leader_log_;
+    std::unique_ptr<FollowerLog> follower_log_;
     std::optional<ElectionCause> election_cause_;
     std::int64_t next_commit_message_ns_ = INT64_MIN;
     std::int64_t heartbeat_advanced_ns_ = INT64_MIN;

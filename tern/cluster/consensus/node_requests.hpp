@@ -16,7 +16,7 @@ namespace tern::cluster {
 
 class NodeRequests {
   public:
-    explicit NodeRequests(ModuleCore& core) : core_(core), log_check_(core) {}
+    explicit NodeRequests(const ModuleCore& core) : core_(core), log_check_(core) {}
 
     /// At the start, before it is known what to recover from: true when a standby's snapshot was
     /// fetched, or there is none.
@@ -31,7 +31,7 @@ class NodeRequests {
   private:
     void check_toggle();
 
-    ModuleCore& core_;
+    const ModuleCore& core_;
     std::unique_ptr<StandbyReplication> replication_;
     bool has_started_ = false;
     RecordingLogCheck log_check_;

@@ -138,7 +138,7 @@ void Recovery::make_plan() {
     extent_ = query_->extent().value_or(LogRecordingExtent{});
     query_.reset();
     check_log_reaches_snapshot();
-    if (plan_.log) core_.set_log_recording_id(plan_.log->recording_id);
+    if (plan_.log) core_.use_log_recording(plan_.log->recording_id);
     state_ = State::planned;
 }
 
@@ -208,8 +208,8 @@ void Recovery::load_snapshot() {
     loader_.reset();
     const auto& snapshot = plan_.snapshots.front();
     core_.timers->set_current_time(core_.cluster_time());
-    core_.advance_commit_position(rules::Position(snapshot.log_position));
-    core_.set_term(rules::Term(snapshot.leadership_term_id));
+    core_.on_snapshot_loaded(rules::Term(snapshot.leadership_term_id),
+                             rules::Position(snapshot.log_position));
     state_ = State::await_services;
 }
 

@@ -15,23 +15,6 @@ namespace tern::cluster {
 
 namespace {
 
-constexpr std::int32_t kFilePageSize = 4096;
-
-ConsensusModuleContext validated(ConsensusModuleContext context) {
-    context.validate();
-    if (!context.authorisation_service) {
-        context.authorisation_service = make_default_authorisation();
-    }
-    return context;
-}
-
-/// A wrong list is refused before any file is created.
-ClusterMembers listed_members(const ConsensusModuleContext& ctx) {
-    auto members = parse_cluster_members(ctx.cluster_members);
-    (void)find_own_member(members, ctx.member_id, ctx.member_endpoints);
-    return members;
-}
-
 std::vector<PendingServiceMessageTracker> make_trackers(std::int32_t service_count) {
     std::vector<PendingServiceMessageTracker> trackers;
     trackers.reserve(static_cast<std::size_t>(service_count));
@@ -49,37 +32,37 @@ std::string service_has_gone(std::int64_t service_id) {
     return fmt::format("Aeron client in service closed unexpectedly: serviceId={}", service_id);
 }
 
-ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform host)
-    : ctx(validated(std::move(context))),
-      platform(host),
-      events(ctx),
-      members(listed_members(ctx)),
-      files(ctx, host, kFilePageSize, members.size() > 1),
-      aeron(ctx.aeron),
-      acks(ctx.service_count),
-      join(services, acks),
+ReplicaState::ReplicaState(ModuleIo& io)
+    : ctx(io.ctx),
+      platform(io.platform),
+      errors(io.errors),
+      events(io.events),
+      files(io.files),
+      aeron(io.aeron),
+      counters(io.counters),
+      toggle(io.toggle),
+      archive(io.archive),
+      services(io.services),
+      links(io.links),
       trackers(make_trackers(ctx.service_count)),
       timers(make_timer_service(ctx.timer_service_supplier, wheel_resolution(ctx),
                                 ctx.ticks_per_wheel)),
-      sessions(ctx, log_publisher, errors, events) {
-    errors.set_handlers([this](const std::exception& error) { files.record(error); },
-                        ctx.error_handler);
-    for (const auto& notice : files.recording_log().notices()) errors.event(notice);
-    for (const auto& damage : files.damage()) errors.event(damage, Severity::error);
-}
+      sessions(ctx, log_publisher, errors, io.events) {}
 
-void ReplicaState::set_members(ClusterMembers next) {
+void ReplicaState::replace_members(ClusterMembers next) {
+    TERN_ASSERT(std::ranges::is_sorted(next, {}, &ClusterMember::is_learner), "voters come first");
     for (auto& member : next) {
-        if (!lists_member(members, member)) continue;
+        if (!lists_member(members_, member)) continue;
         const bool is_learner = member.is_learner;
-        member = *find_member(members, member.id);
+        member = *find_member(members_, member.id);
         member.is_learner = is_learner;
     }
     own_index_ = find_own_member(next, ctx.member_id, "");
-    members = std::move(next);
+    members_ = std::move(next);
 }
 
 void ReplicaState::on_term_event(const wire::cluster::NewLeadershipTermEvent& event) {
+    enter_term(rules::Term(event.leadership_term_id));
     if (is_single_member()) return;
     const std::array<std::int64_t, 4> fields{event.leadership_term_id, event.term_base_log_position,
                                              event.timestamp, event.log_session_id};
@@ -99,7 +82,9 @@ ClusterNow ReplicaState::now() const {
             .cluster_time = cluster_time()};
 }
 
-void ReplicaState::set_state(ModuleState next) {
+// --- life cycle
+
+void ReplicaState::enter_state(ModuleState next) {
     const bool is_ending = state_ == ModuleState::terminating || state_ == ModuleState::closed;
     TERN_ASSERT(!is_ending || next == state_ || next == ModuleState::closed,
                 "a member that is ending does not go back to work");
@@ -108,7 +93,61 @@ void ReplicaState::set_state(ModuleState next) {
     if (counters.is_ready()) counters.set(ModuleCounter::state, static_cast<std::int64_t>(next));
 }
 
-void ReplicaState::set_role(Role next) {
+void ReplicaState::on_connected() {
+    TERN_ASSERT(state_ == ModuleState::init && counters.is_ready(), "a member connects first");
+    enter_state(state_);
+    take_role(role_);
+}
+
+void ReplicaState::on_snapshot_loaded(rules::Term term, rules::Position position) {
+    TERN_ASSERT(state_ == ModuleState::init, "only recovery loads a snapshot");
+    advance_commit_position(position);
+    enter_term(term);
+}
+
+void ReplicaState::activate() {
+    TERN_ASSERT(state_ == ModuleState::init && is_electing_, "an election follows recovery");
+    enter_state(ModuleState::active);
+}
+
+void ReplicaState::suspend() {
+    TERN_ASSERT(may_apply(), "only an applied entry suspends a member");
+    enter_state(ModuleState::suspended);
+}
+
+void ReplicaState::resume() {
+    TERN_ASSERT(may_apply(), "only an applied entry resumes a member");
+    enter_state(ModuleState::active);
+}
+
+void ReplicaState::begin_snapshot(rules::Term term, rules::Position position, bool is_delegated) {
+    TERN_ASSERT(may_apply(), "a member takes one snapshot at a time, and none while it ends");
+    TERN_ASSERT(!is_delegated || role_ == Role::follower, "a leader takes no delegated snapshot");
+    snapshot_action_ = {term, position, now_ns(), is_delegated};
+    enter_state(ModuleState::snapshot);
+}
+
+void ReplicaState::grant_snapshot_grace(std::int64_t end_ns) {
+    TERN_ASSERT(state_ == ModuleState::snapshot && !snapshot_action_.is_delegated,
+                "only a snapshot that all members take holds them up");
+    snapshot_grace_end_ns_ = end_ns;
+}
+
+void ReplicaState::end_snapshot() {
+    TERN_ASSERT(state_ == ModuleState::snapshot, "a snapshot is in progress");
+    enter_state(ModuleState::active);
+}
+
+void ReplicaState::begin_termination() {
+    TERN_ASSERT(state_ != ModuleState::init, "a member terminates only at a position of its log");
+    enter_state(ModuleState::terminating);
+}
+
+void ReplicaState::close() { enter_state(ModuleState::closed); }
+
+// --- role
+
+void ReplicaState::take_role(Role next) {
     TERN_ASSERT(next == role_ || is_electing_, "only an election changes the role");
     events.on_change(role_, next);
     role_ = next;
@@ -117,30 +156,59 @@ void ReplicaState::set_role(Role next) {
     }
 }
 
-void ReplicaState::set_leader(std::int32_t id) {
-    leader_id_ = id;
-    set_role(id == ctx.member_id ? Role::leader : Role::follower);
+void ReplicaState::begin_election() {
+    TERN_ASSERT(!is_electing_, "a member holds one election at a time");
+    is_electing_ = true;
+    step_down();
 }
 
-void ReplicaState::set_control_toggle(ControlToggle toggle) {
-    counters.set(ModuleCounter::control_toggle, static_cast<std::int64_t>(toggle));
-    known_toggle_ = toggle;
+void ReplicaState::step_down() { take_role(Role::follower); }
+
+void ReplicaState::become_candidate() {
+    TERN_ASSERT(role_ == Role::follower && !log_publisher.is_connected(),
+                "a candidate has given up its earlier role");
+    take_role(Role::candidate);
 }
 
-bool ReplicaState::request_toggle(ControlToggle toggle) {
-    const auto replaces = [&](ControlToggle current) {
-        return counters.at(ModuleCounter::control_toggle)
-            .compare_and_set(std::to_underlying(current), std::to_underlying(toggle));
-    };
-    const bool is_taken = replaces(ControlToggle::neutral) ||
-                          (toggle == ControlToggle::resume && replaces(ControlToggle::suspend));
-    if (is_taken) known_toggle_ = toggle;
-    return is_taken;
+void ReplicaState::become_leader() {
+    TERN_ASSERT(role_ == Role::candidate || is_single_member(), "a leader has won a ballot");
+    take_role(Role::leader);
+    leader_id_ = ctx.member_id;
 }
 
-void ReplicaState::set_term(rules::Term term) {
+void ReplicaState::follow(std::int32_t leader_id) {
+    TERN_ASSERT(is_electing_ && leader_id != ctx.member_id, "an election finds another leader");
+    TERN_ASSERT(!log_publisher.is_connected(), "a follower has no log publication");
+    step_down();
+    leader_id_ = leader_id;
+}
+
+void ReplicaState::end_election() {
+    TERN_ASSERT(is_electing_, "an election is in progress");
+    is_electing_ = false;
+}
+
+// --- log
+
+void ReplicaState::enter_term(rules::Term term) {
     term_ = term;
     counters.set(ModuleCounter::leadership_term_id, term.value());
+}
+
+void ReplicaState::use_log_recording(std::int64_t id) {
+    TERN_ASSERT(state_ == ModuleState::init || is_electing_, "a term keeps its recording");
+    log_recording_id_ = id;
+}
+
+void ReplicaState::forget_log_recording() {
+    TERN_ASSERT(state_ == ModuleState::init, "data is replaced only before any of it is applied");
+    log_recording_id_ = -1;
+}
+
+void ReplicaState::allow_early_commit(rules::Position position) {
+    TERN_ASSERT(role_ == Role::leader && !is_electing_, "only an established leader allows it");
+    TERN_ASSERT(position > early_commit_position_, "a leader never takes that permission back");
+    early_commit_position_ = position;
 }
 
 std::optional<rules::Position> ReplicaState::base_of(rules::Term term) const {
@@ -182,6 +250,7 @@ void ReplicaState::on_action_appended(rules::Position end) {
 }
 
 void ReplicaState::restore_uncommitted() {
+    TERN_ASSERT(is_electing_ && role_ == Role::follower, "a member steps down before it undoes");
     const auto committed = commit_position_.value();
     early_commit_position_ = {};
     for (auto& tracker : trackers) tracker.restore_uncommitted(committed);
@@ -192,31 +261,15 @@ void ReplicaState::restore_uncommitted() {
     });
     uncommitted_states_.restore(committed, [&](ModuleState before) {
         if (planted(Fault::cut_snapshot_awaited)) return;
-        if (state_ != ModuleState::closed) set_state(before);
+        if (state_ != ModuleState::closed) enter_state(before);
     });
     sessions.prepare_for_new_leadership(committed);
     versions.forget_uncommitted();
 }
 
-void ReplicaState::begin_snapshot(rules::Term term, rules::Position position, bool is_delegated) {
-    snapshot_action_ = {term, position, now_ns(), is_delegated};
-    set_state(ModuleState::snapshot);
-}
-
-void ReplicaState::on_snapshot_listed(std::optional<std::int64_t> taken_position) {
-    taken_position_ = taken_position.value_or(taken_position_);
-    ++snapshot_count_;
-    counters.at(ModuleCounter::snapshot_count).increment();
-}
-
 std::int64_t ReplicaState::latest_snapshot_position() const {
     const auto entries = files.recording_log().latest_snapshots(ctx.service_count);
     return entries.empty() ? kNullPosition : entries.front().log_position;
-}
-
-bool ReplicaState::may_be_copy(std::int64_t snapshot_position) const {
-    return snapshot_position != taken_position_ && !planted(Fault::copied_snapshot_compared) &&
-           (ctx.is_snapshot_on_follower || delegated_position_ != kNullPosition);
 }
 
 bool ReplicaState::is_in_snapshot_grace() const {
@@ -228,7 +281,7 @@ void ReplicaState::terminate_unexpectedly(const std::string& reason, bool is_cur
     if (!services.termination_position(0)) {
         errors.event("failed to send service termination position");
     }
-    set_state(ModuleState::closed);
+    close();
     const auto text = "unexpected termination: " + reason;
     throw is_curable ? AgentTermination::curable(text) : AgentTermination(text, false);
 }

@@ -19,9 +19,9 @@ ServiceMessages::ServiceMessages(ReplicaState& core,
           [this](ConstBytes message, const client::Header&) { return on_message(message); }) {}
 
 int ServiceMessages::poll(client::Subscription& control) {
-    core_.set_control_drained(false);  // also when a message is refused
+    core_.on_control_polled(false);  // also when a message is refused
     const int fragments = control.controlled_poll(assembler_, kFragmentLimit);
-    core_.set_control_drained(fragments == 0);
+    core_.on_control_polled(fragments == 0);
     return fragments;
 }
 
@@ -133,9 +133,9 @@ void ServiceMessages::on_members_query(std::int64_t correlation_id, bool is_exte
     const bool is_sent =
         is_extended
             ? core_.services.members_extended_response(
-                  correlation_id, core_.ctx.member_id, core_.leader_id(), core_.members,
+                  correlation_id, core_.ctx.member_id, core_.leader_id(), core_.members(),
                   now.monotonic_ns, now.cluster_time * nanos_per(core_.ctx.time_unit))
-            : core_.services.members_response(correlation_id, core_.leader_id(), core_.members);
+            : core_.services.members_response(correlation_id, core_.leader_id(), core_.members());
     if (!is_sent) core_.errors.event("failed to send cluster members response");
 }
 

@@ -29,16 +29,16 @@ int Snapshotting::append_taken(bool is_log_committed) {
     // The services exit only after their checkpoints, and the module right after them.
     const bool is_due =
         core_.now_ns() >= next_checkpoint_check_ns_ && !core_.platform.clock.is_between_ticks();
-    if (core_.awaits_checkpoint() && !is_due && !termination_.is_pending()) return 0;
+    if (core_.snapshots.awaits_checkpoint() && !is_due && !termination_.is_pending()) return 0;
     next_checkpoint_check_ns_ = core_.now_ns() + kCheckpointCheckIntervalNs;
     int work = 0;
     for (; !taken_.empty() && !has_store_file(StoreFile::pending, taken_.front()); work = 1) {
         const Taken snapshot = std::move(taken_.front());
         taken_.erase(taken_.begin());
-        core_.set_awaits_checkpoint(false);
+        core_.snapshots.on_checkpoint_written();
         attempt([&] { append_rows(snapshot); });
     }
-    core_.set_awaits_checkpoint(!taken_.empty());
+    if (!taken_.empty()) core_.snapshots.on_checkpoint_pending();
     return work;
 }
 
@@ -51,10 +51,10 @@ bool Snapshotting::has_store_file(StoreFile kind, const Taken& snapshot) const {
 }
 
 void Snapshotting::release_toggle() {
-    if (!toggle_term_ || core_.awaits_checkpoint()) return;
+    if (!toggle_term_ || core_.snapshots.awaits_checkpoint()) return;
     if (std::exchange(toggle_term_, std::nullopt) == core_.term() && core_.role() == Role::leader &&
         !core_.is_electing())
-        core_.set_control_toggle(ControlToggle::neutral);
+        core_.toggle.release();
 }
 
 /// A failure is told; out of storage space ends the node.
@@ -182,12 +182,13 @@ void Snapshotting::append_rows(const Taken& snapshot) {
     }
     append(snapshot.recording_id, kConsensusModuleServiceId);
     log.force();
-    core_.on_snapshot_listed(snapshot.log_position);
+    core_.snapshots.on_own_listed(snapshot.log_position);
+    core_.counters.at(ModuleCounter::snapshot_count).increment();
 }
 
 void Snapshotting::count_failure() {
     failures_ = failures() + 1;
-    listed_at_failure_ = core_.snapshot_count();
+    listed_at_failure_ = core_.snapshots.count();
 }
 
 void Snapshotting::finish() {
@@ -201,13 +202,14 @@ void Snapshotting::finish() {
 /// A shutdown waits here for the checkpoint, so that it can report whether its snapshot is listed.
 bool Snapshotting::resume() {
     append_taken();  // before the toggle says that it is done
-    if (termination_.is_pending() && core_.awaits_checkpoint() && is_log_final()) return false;
+    if (termination_.is_pending() && core_.snapshots.awaits_checkpoint() && is_log_final())
+        return false;
     is_finished_ = false;
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);
     const auto duration_ns = now_ns - std::max(core_.snapshot_action().begin_ns, uncommitted_ns_);
     if (!core_.snapshot_action().is_delegated) {
-        core_.set_snapshot_grace_end(now_ns + kSnapshotGraceFactor * duration_ns);
+        core_.grant_snapshot_grace(now_ns + kSnapshotGraceFactor * duration_ns);
     }
     // A follower may know of the shutdown while it is still taking an earlier snapshot. It returns
     // to its log, and terminates when it has applied that up to the final position.
@@ -218,7 +220,7 @@ bool Snapshotting::resume() {
         termination_.stop_work();
         return true;
     }
-    core_.set_state(ModuleState::active);
+    core_.end_snapshot();
     if (core_.role() == Role::leader && !core_.is_electing()) toggle_term_ = core_.term();
     release_toggle();
     return true;

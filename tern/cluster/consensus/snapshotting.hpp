@@ -41,7 +41,7 @@ class Snapshotting {
     }
     /// The number of snapshots that have failed in a row, unless one has been copied since.
     [[nodiscard]] std::int64_t failures() const {
-        return core_.snapshot_count() == listed_at_failure_ ? failures_ : 0;
+        return core_.snapshots.count() == listed_at_failure_ ? failures_ : 0;
     }
     /// Abandons the snapshot in progress, because the module is closing.
     void cancel() noexcept { taker_.reset(); }

@@ -105,9 +105,14 @@ class Requests::Proxy final : public archive::SessionProxy {
     std::int64_t now_ns_;
 };
 
-Requests::Requests(ModuleCore& core, std::optional<Leader>& leader, BackupSessions& backups,
-                   Readers& readers)
-    : core_(core), leader_(leader), backups_(backups), readers_(readers) {}
+Requests::Requests(const ModuleCore& core, std::optional<Leader>& leader, BackupSessions& backups,
+                   Readers& readers, SessionManager& client_sessions, RetentionExchange& retention)
+    : core_(core),
+      leader_(leader),
+      backups_(backups),
+      readers_(readers),
+      client_sessions_(client_sessions),
+      retention_(retention) {}
 
 Requests::~Requests() = default;
 
@@ -227,7 +232,7 @@ bool Requests::take(ConstBytes message, const client::Header& header) {
         reject(*request, msg::EventCode::authentication_rejected, std::string(kUnknownUserText));
     } else {
         session.caller = *caller;
-        core_.sessions.begin_authentication(session, decoded->encoded_credentials, now.epoch_ms);
+        client_sessions_.begin_authentication(session, decoded->encoded_credentials, now.epoch_ms);
     }
     requests_.push_back(std::move(request));
     return true;
@@ -253,7 +258,7 @@ void Requests::on_challenge_response(ConstBytes message, const client::Header& h
         const auto now = core_.now();
         session.correlation_id = response->correlation_id;
         session.time_of_last_activity_ns = now.monotonic_ns;
-        core_.sessions.authenticator().on_challenge_response(
+        client_sessions_.authenticator().on_challenge_response(
             session.id, response->encoded_credentials, now.epoch_ms);
         return;
     }
@@ -288,7 +293,7 @@ void Requests::on_backup_report(ConstBytes message, const client::Header& header
 void Requests::send_orders(Request& request, ConstBytes record) {
     request.session.time_of_last_activity_ns = core_.now_ns();
     std::vector<std::byte> orders;
-    encode_into(orders, core_.retention.on_report(record));
+    encode_into(orders, retention_.on_report(record));
     if (auto* const response = request.session.connected_response())
         egress_.offer(*response, orders);
 }
@@ -382,7 +387,7 @@ bool Requests::advance(Request& request, const ClusterNow& now, bool may_serve) 
 
 void Requests::authenticate(Request& request, const ClusterNow& now) {
     Proxy proxy(*this, request, now.monotonic_ns);
-    auto& authenticator = core_.sessions.authenticator();
+    auto& authenticator = client_sessions_.authenticator();
     if (request.session.state == State::connected) {
         authenticator.on_connected_session(proxy, now.epoch_ms);
     } else if (request.session.state == State::challenged) {
@@ -440,7 +445,7 @@ bool Requests::answer(Request& request, const ClusterNow& now) {
         return egress_.status_response(
             *session.connected_response(),
             {session.correlation_id, figures_of(core_), label_commit(),
-             encode_cluster_members(core_.members)},
+             encode_cluster_members(core_.members())},
             condition_notice(
                 core_, find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id)));
     }

@@ -30,8 +30,8 @@ class Requests {
   public:
     static constexpr std::size_t kMaxSessions = 32;
 
-    Requests(ModuleCore& core, std::optional<Leader>& leader, BackupSessions& backups,
-             Readers& readers);
+    Requests(const ModuleCore& core, std::optional<Leader>& leader, BackupSessions& backups,
+             Readers& readers, SessionManager& client_sessions, RetentionExchange& retention);
     ~Requests();
     Requests(const Requests&) = delete;
     Requests& operator=(const Requests&) = delete;
@@ -68,10 +68,12 @@ class Requests {
     [[nodiscard]] bool is_authorised(const Request& request) const;
     [[nodiscard]] std::int64_t free_session_id() const;
 
-    ModuleCore& core_;
+    const ModuleCore& core_;
     std::optional<Leader>& leader_;
     BackupSessions& backups_;
     Readers& readers_;
+    SessionManager& client_sessions_;
+    RetentionExchange& retention_;
     EgressPublisher egress_{core_.ctx.written_publications.get()};
     std::vector<RequestPtr> requests_;
 };

@@ -22,7 +22,7 @@ constexpr std::int64_t kWaitForAllMembersNs = 5 * kNanosPerSecond;
 
 }  // namespace
 
-Revocations::Revocations(ReplicaState& replica, MemberStanding& standing,
+Revocations::Revocations(const ReplicaState& replica, MemberStanding& standing,
                          const std::unique_ptr<MemberLinks>& links)
     : replica_(replica),
       standing_(standing),
@@ -60,7 +60,7 @@ ChangeAnswer Revocations::revoke(const std::string& name) try {
         return request.confirmed_by.contains(member.id);
     };
     std::vector<std::int32_t> missing;
-    for (const auto& member : replica_.members) {
+    for (const auto& member : replica_.members()) {
         if (!has_confirmed(member)) missing.push_back(member.id);
     }
     const auto voters = replica_.voters();

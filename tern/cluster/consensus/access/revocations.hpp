@@ -32,7 +32,7 @@ struct RevokedNames {
 
 class Revocations {
   public:
-    Revocations(ReplicaState& replica, MemberStanding& standing,
+    Revocations(const ReplicaState& replica, MemberStanding& standing,
                 const std::unique_ptr<MemberLinks>& links);
 
     /// Leader: the answer names the members that have not confirmed the revocation.
@@ -51,7 +51,7 @@ class Revocations {
     [[nodiscard]] std::optional<PeerRole> role_of(std::string_view name) const;
     void store(NameSet more);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     const std::unique_ptr<MemberLinks>& links_;
     NameSet names_;

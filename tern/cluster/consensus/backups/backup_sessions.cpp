@@ -70,7 +70,7 @@ bool BackupSessions::answer_query(const ClusterSession& session, std::int64_t lo
             return false;
     }
     std::ranges::reverse(snapshots);  // upstream's order: the consensus module's is the last
-    const auto members = encode_cluster_members(core_.members);
+    const auto members = encode_cluster_members(core_.members());
     const auto commit_position_id = core_.counters.at(ModuleCounter::commit_position).id();
     return egress_.backup_response(*session.connected_response(),
                                    {.correlation_id = session.correlation_id,

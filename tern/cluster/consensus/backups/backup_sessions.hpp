@@ -18,7 +18,7 @@ namespace tern::cluster {
 
 class BackupSessions {
   public:
-    BackupSessions(ModuleCore& core, Retention& retention)
+    BackupSessions(const ModuleCore& core, Retention& retention)
         : core_(core), retention_(retention), notices_(core) {}
 
     /// Says where the log is, which snapshot precedes the position, and who the members are.
@@ -37,7 +37,7 @@ class BackupSessions {
     [[nodiscard]] StandbyNotices& notices() { return notices_; }
 
   private:
-    ModuleCore& core_;
+    const ModuleCore& core_;
     Retention& retention_;
     EgressPublisher egress_{core_.ctx.written_publications.get()};
     StandbyNotices notices_;

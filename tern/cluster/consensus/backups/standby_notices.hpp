@@ -20,7 +20,7 @@ class StandbyNotices {
     /// Snapshots that may wait for their position at a time; more replace the oldest.
     static constexpr std::size_t kMaxWaiting = 16;
 
-    explicit StandbyNotices(ReplicaState& replica) : replica_(replica) {}
+    explicit StandbyNotices(const ReplicaState& replica) : replica_(replica) {}
 
     [[nodiscard]] bool is_accepting() const noexcept {
         return replica_.ctx.is_standby_snapshot_accepted;
@@ -37,7 +37,7 @@ class StandbyNotices {
     };
     void file(const Notice& notice);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     std::vector<Notice> waiting_;
     client::AsyncResource<client::Counter> received_;
     std::int64_t received_count_ = 0;

@@ -10,7 +10,7 @@
 
 namespace tern::cluster {
 
-StandbyReplication::StandbyReplication(ReplicaState& replica)
+StandbyReplication::StandbyReplication(const ReplicaState& replica)
     : replica_(replica), offers_(find_offers()) {}
 
 /// Complete ones, newer than what is here.

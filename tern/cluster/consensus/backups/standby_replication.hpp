@@ -18,7 +18,7 @@ namespace tern::cluster {
 
 class StandbyReplication {
   public:
-    explicit StandbyReplication(ReplicaState& replica);
+    explicit StandbyReplication(const ReplicaState& replica);
 
     /// Of the local archive.
     void on_signal(const archive::RecordingSignal& signal) {
@@ -40,7 +40,7 @@ class StandbyReplication {
     void fetch();
     void file_snapshot();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     std::vector<Offer> offers_;                 // the best is the last
     std::vector<RecordingLogEntry> retrieved_;  // of that, with local recordings
     std::unique_ptr<RecordingReplication> replication_;

@@ -38,7 +38,7 @@ wire::cluster::NewLeadershipTerm make_announcement(const ModuleCore& core, rules
             .leader_recording_id = core.log_recording_id(),
             .timestamp = core.cluster_time(),
             .leader_member_id = core.ctx.member_id,
-            .log_session_id = core.leader_log->publication()->session_id(),
+            .log_session_id = core.leader_log()->publication()->session_id(),
             .app_version = core.versions.app_version(),
             .is_startup = wire::BooleanType::no,  // Clients may have outlived a restart.
             .commit_position = positions.commit_position.value()};

@@ -18,11 +18,11 @@ void Election::persist(rules::Term term) {
 }
 
 void Election::begin_canvass() {
-    for (auto& member : core_.members) member.reset();
+    for (auto& member : core_.reporting_members()) member.reset();
     update_own_position(log_.term);
     following_.reset();
     ballot_.reset();
-    core_.set_role(Role::follower);
+    core_.step_down();
     set_state(ElectionState::canvass);
 }
 
@@ -83,7 +83,7 @@ int Election::nominate() {
     if (!is_reused) core_.terms.nominate(persister());
     ballot_.emplace(core_.terms.candidate_term(), core_.voters().size(), core_.own_index(),
                     core_.standing.is_voter());
-    core_.set_role(Role::candidate);
+    core_.become_candidate();
     set_state(ElectionState::candidate_ballot);
     return 1 + request_votes();
 }
@@ -173,7 +173,7 @@ void Election::on_request_vote(const ClusterMember& candidate, const msg::Reques
             core_.elections.on_vote(term, candidate.id);
             vote(candidate, request, true);
             ballot_.reset();
-            core_.set_role(Role::follower);
+            core_.step_down();
             return set_state(ElectionState::follower_ballot);
     }
 }
@@ -185,7 +185,7 @@ void Election::on_vote(const msg::Vote& vote) {
     }
     const bool is_of_ballot = rules::Term(vote.candidate_term_id) == ballot_->term();
     if (!is_of_ballot && !planted(Fault::late_vote_counted)) return;
-    auto* member = find_member(core_.members, vote.follower_member_id);
+    auto* member = find_member(core_.reporting_members(), vote.follower_member_id);
     if (member == nullptr || member->is_learner || ballot_->has_granted(index_of(*member))) return;
     ballot_->on_vote(index_of(*member), wire::is_true(vote.vote));
     member->update_position(vote.log_leadership_term_id, vote.log_position, core_.now_ns());

@@ -39,8 +39,7 @@ Election::Election(ModuleCore& core, Parts parts, std::optional<RecoveryPlan> pl
         retry_ns_ = core_.now_ns() + core_.elections.next_retry_delay_ns(core_.now_ns());
     }
     parts_.reader.set_on_new_term([this](const auto& event) { on_new_term(event); });
-    core_.set_electing(true);
-    core_.set_role(Role::follower);
+    core_.begin_election();
     core_.counters.at(ModuleCounter::election_count).increment();
     core_.counters.set(ModuleCounter::election_state, static_cast<std::int64_t>(state_));
     state_entry_ns_ = core_.now_ns();
@@ -49,7 +48,7 @@ Election::Election(ModuleCore& core, Parts parts, std::optional<RecoveryPlan> pl
 Election::~Election() {
     if (request_id_ != -1) core_.archive->abandon(request_id_);
     parts_.reader.set_on_new_term({});
-    core_.set_electing(false);
+    core_.end_election();
 }
 
 void Election::adopt(const RecoveryPlan& plan) {
@@ -152,7 +151,7 @@ void Election::on_configuration() {
     reported_ns_ = INT64_MIN;
     if (state_ == ElectionState::init) return;
     if (leading_) return restart("a later term has issued another configuration");
-    if (following_ && !lists_member(core_.members, following_->leader))
+    if (following_ && !lists_member(core_.members(), following_->leader))
         return begin_anew("the leader is no longer a member");
     if (ballot_) begin_canvass();
     update_own_position(log_.term);
@@ -193,7 +192,7 @@ void Election::check_join() {
 
 bool Election::has_log_to_join_ended() const {
     if (replay_) return replay_->has_ended();
-    const auto* image = core_.follower_log ? core_.follower_log->image() : nullptr;
+    const auto* image = core_.follower_log() ? core_.follower_log()->image() : nullptr;
     return image != nullptr && image->is_closed();
 }
 
@@ -247,15 +246,12 @@ void Election::store_term(rules::Position base) {
     stored_term_ = log_.term = term();
 }
 
-void Election::update_own_position(rules::Term term) {
-    core_.own_member().update_position(term.value(), log_.position.value(), core_.now_ns());
-}
+void Election::update_own_position(rules::Term term) { core_.report_own_log(term, log_.position); }
 
 void Election::begin_recording(const std::string& channel, std::int32_t session_id,
                                archive::SourceLocation source) {
     const auto* last = core_.files.recording_log().find_last_term();
-    core_.recording.emplace(*core_.aeron, *core_.archive);
-    core_.recording->begin(
+    core_.open_recording().begin(
         {.channel = with_cluster_alias(channel, core_.ctx.cluster_id),
          .stream_id = core_.ctx.log_stream_id,
          .session_id = session_id,
@@ -300,14 +296,14 @@ int Election::init() {
 
 int Election::withdraw() {
     if (core_.join.is_awaited() && !core_.join.poll()) return 0;  // the services need the log
-    if (core_.recording && !planted(Fault::unanswered_recording_left) && !core_.recording->settle())
+    if (core_.recording() && !planted(Fault::unanswered_recording_left) &&
+        !core_.recording()->settle())
         return 0;
     state_entry_ns_ = std::max(core_.now_ns(), retry_ns_);
-    core_.set_role(Role::follower);
+    core_.step_down();
     parts_.ingress.disconnect();
     parts_.catchups.stop_all();
-    core_.log_publisher.disconnect();
-    core_.set_control_toggle(ControlToggle::inactive);
+    core_.toggle.deactivate();
     replay_.reset();
     following_.reset();
     leading_.reset();
@@ -315,12 +311,12 @@ int Election::withdraw() {
     query_.reset();
     is_joining_ = false;
     truncation_.reset();
-    core_.leader_log.reset();
+    core_.close_leader_log();
     parts_.follower.reset();
-    core_.follower_log.reset();
+    core_.close_follower_log();
     const std::int64_t subscription_id =
-        core_.recording ? core_.recording->subscription_id() : std::int64_t{-1};
-    core_.recording.reset();
+        core_.recording() ? core_.recording()->subscription_id() : std::int64_t{-1};
+    core_.close_recording();
     if (request_id_ != -1) core_.archive->abandon(std::exchange(request_id_, -1));
     if (subscription_id != -1) {
         request_id_ = core_.archive->stop_recording(subscription_id);
@@ -384,13 +380,13 @@ void Election::stand() {
 void Election::complete() {
     TERN_ASSERT(leading_.has_value() != following_.has_value(), "an election ends with one role");
     TERN_ASSERT(leading_.has_value() == (core_.role() == Role::leader), "only the winner leads");
-    TERN_ASSERT(core_.recording && !replay_ && !truncation_, "the live log is being recorded");
+    TERN_ASSERT(core_.recording() && !replay_ && !truncation_, "the live log is being recorded");
     parts_.termination.cancel_unless_of(term());
     core_.elections.on_successor(-1, 0);
     core_.versions.cancel_raise();
-    core_.set_term(term());
+    core_.enter_elected_term();
     core_.sessions.set_leadership(term().value(), core_.leader_id(),
-                                  encode_ingress_endpoints(core_.members));
+                                  encode_ingress_endpoints(core_.members()));
     core_.counters.set(ModuleCounter::node_control_toggle,
                        static_cast<std::int64_t>(NodeControlToggle::neutral));
     core_.advance_commit_position(applied_);

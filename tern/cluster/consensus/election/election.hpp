@@ -159,7 +159,6 @@ class Election {
     int follower_log_init();
     int follower_log_await();
     int follower_ready();
-    void begin_follower_log();
     bool restart_if_log_has_ended();
     bool join_follower_log();
     [[nodiscard]] rules::Position recorded_position() const;
@@ -168,7 +167,7 @@ class Election {
     /// The term that this member leads or follows, or the last one that it did.
     [[nodiscard]] rules::Term term() const { return core_.terms.term(); }
     [[nodiscard]] std::size_t index_of(const ClusterMember& member) const {
-        return static_cast<std::size_t>(&member - core_.members.data());
+        return static_cast<std::size_t>(&member - core_.members().data());
     }
 
     /// Adds the term to recording.log, together with any that are missing before it.

@@ -144,7 +144,7 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
                                                         ? std::optional(announced.log_position)
                                                         : std::nullopt,
                            .step = rules::next_step(announced, log_)};
-    core_.set_leader(leader.id);
+    core_.follow(leader.id);
     reported_ns_ = INT64_MIN;
     switch (following_->step.kind) {
         case rules::FollowStep::Kind::replay:
@@ -220,7 +220,8 @@ void Election::check_truncation(rules::Position position) const {
 }
 
 void Election::begin_truncation(rules::Position position) {
-    TERN_ASSERT(!leading_ && !core_.recording, "only a follower's stopped recording is truncated");
+    TERN_ASSERT(!leading_ && !core_.recording(),
+                "only a follower's stopped recording is truncated");
     TERN_ASSERT(position < log_.position, "a truncation shortens the log");
     check_truncation(position);
     core_.errors.event(fmt::format(
@@ -273,7 +274,7 @@ int Election::follower_log_replication() {
     const bool has_ended = following_->replication->poll();
     if (following_->replication->position() != kNullPosition && core_.log_recording_id() == -1) {
         // A log without a row is not found again: the row comes before anybody counts the log.
-        core_.set_log_recording_id(following_->replication->recording_id());
+        core_.use_log_recording(following_->replication->recording_id());
         record_term({following_->step.term, following_->step.base.value_or(rules::Position(0)),
                      std::nullopt},
                     core_.cluster_time());
@@ -375,21 +376,15 @@ int Election::follower_replay() {
 
 // --- joining the leader's log
 
-void Election::begin_follower_log() {
-    core_.follower_log =
-        std::make_unique<FollowerLog>(*core_.aeron, core_.ctx.log_channel, core_.ctx.log_stream_id,
-                                      following_->session_id, core_.own_member().endpoints);
-}
-
 int Election::follower_catchup_init() {
     if (core_.state() == ModuleState::snapshot) return report_append_position();
-    if (core_.follower_log == nullptr) {
-        begin_follower_log();
-        core_.follower_log->listen_for_catchup();
+    if (core_.follower_log() == nullptr) {
+        core_.open_follower_log(following_->session_id);
+        core_.follower_log()->listen_for_catchup();
     }
-    core_.follower_log->poll(core_.now_ns(), core_.errors);
-    const auto endpoint = core_.follower_log->catchup_endpoint();
-    const bool is_sent = core_.follower_log->is_catchup_ready() && !endpoint.empty() &&
+    core_.follower_log()->poll(core_.now_ns(), core_.errors);
+    const auto endpoint = core_.follower_log()->catchup_endpoint();
+    const bool is_sent = core_.follower_log()->is_catchup_ready() && !endpoint.empty() &&
                          core_.send(following_->leader,
                                     msg::CatchupPosition{.leadership_term_id = term().value(),
                                                          .log_position = applied_.value(),
@@ -405,7 +400,7 @@ int Election::follower_catchup_init() {
 
 /// A leader that stops gracefully ends its log. That is no error, and nobody need wait for it.
 bool Election::restart_if_log_has_ended() {
-    const auto* image = core_.follower_log->image();
+    const auto* image = core_.follower_log()->image();
     if (image == nullptr || image->end_of_stream_position() == INT64_MAX) return false;
     closed_leader_id_ = following_->leader.id;
     begin_anew("the leader has closed its log");
@@ -415,7 +410,7 @@ bool Election::restart_if_log_has_ended() {
 /// Archive and services join the log where this member stands. The term's row is written before
 /// anything of the log is reported: what a leader counts must outlive this member's end.
 bool Election::join_follower_log() {
-    auto& log = *core_.follower_log;
+    auto& log = *core_.follower_log();
     log.poll(core_.now_ns(), core_.errors);
     if (restart_if_log_has_ended()) return false;
     const auto* image = log.image();
@@ -423,7 +418,7 @@ bool Election::join_follower_log() {
         check_deadline("the leader's log");
         return false;
     }
-    if (!core_.recording) {
+    if (!core_.recording()) {
         if (image->join_position() >
             applied_.value()) {  // the leader goes on with the others: catch up
             begin_anew("the live log has advanced");
@@ -437,12 +432,12 @@ bool Election::join_follower_log() {
         begin_recording(log.channel(), log.session_id(), archive::SourceLocation::remote);
     }
     if (!is_joining_) {
-        if (!core_.recording->poll()) {
+        if (!core_.recording()->poll()) {
             check_deadline("the recording of the leader's log");
             return false;
         }
         is_joining_ = true;
-        core_.set_log_recording_id(core_.recording->recording_id());
+        core_.use_log_recording(core_.recording()->recording_id());
         if (!planted(Fault::catchup_without_row)) store_term(applied_);
         begin_join(log.channel(), log.session_id(), following_->is_startup);
     }
@@ -469,7 +464,7 @@ rules::Position Election::recorded_position() const {
 /// other source: it hears of none before the live log can arrive (CON-7.5).
 int Election::follower_catchup() {
     if (restart_if_log_has_ended()) return 1;
-    auto& log = *core_.follower_log;
+    auto& log = *core_.follower_log();
     const auto append = recorded_position();
     const auto target = leader_position();
     const bool is_near =
@@ -500,13 +495,13 @@ int Election::follower_catchup() {
 }
 
 int Election::follower_log_init() {
-    if (core_.follower_log != nullptr) {
+    if (core_.follower_log() != nullptr) {
         set_state(ElectionState::follower_ready);
         return 1;
     }
     if (core_.state() == ModuleState::snapshot) return report_append_position();
-    begin_follower_log();
-    core_.follower_log->listen_live();
+    core_.open_follower_log(following_->session_id);
+    core_.follower_log()->listen_live();
     set_state(ElectionState::follower_log_await);
     return 1;
 }

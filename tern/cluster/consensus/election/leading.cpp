@@ -19,7 +19,7 @@ void Election::begin_leading() {
     TERN_ASSERT(!following_ && !truncation_, "a new leader's log is not being changed");
     claim_configuration();
     core_.terms.lead();
-    core_.set_leader(core_.ctx.member_id);
+    core_.become_leader();
     count_votes();
     ballot_.reset();
     begin_leader_log();
@@ -43,16 +43,15 @@ void Election::claim_configuration() {
 }
 
 void Election::count_votes() {
-    for (auto& member : core_.members) {
+    for (auto& member : core_.reporting_members()) {
         member.progress = {};
         if (ballot_ && ballot_->has_granted(index_of(member))) {
             member.progress.on_log_end(rules::Position(member.log_position),
                                        match_limit(rules::Term(member.leadership_term_id)));
         }
     }
-    auto& own = core_.own_member();
-    update_own_position(term());
-    own.progress.on_report({.position = log_.position, .is_of_leaders_term = true});
+    core_.report_own_log(term(), log_.position)
+        .progress.on_report({.position = log_.position, .is_of_leaders_term = true});
 }
 
 rules::Position Election::match_limit(rules::Term log_term) const {
@@ -69,15 +68,12 @@ bool Election::is_leading() const noexcept {
 }
 
 void Election::begin_leader_log() {
-    core_.leader_log.emplace(
-        *core_.aeron, core_.ctx.log_stream_id,
-        LeaderLogChannel{.log_channel = core_.ctx.log_channel,
-                         .own_log_endpoint = core_.own_member().endpoints.log,
-                         .is_log_control_enabled = core_.ctx.is_log_control_enabled,
-                         .is_single_member = core_.voters().size() == 1,
-                         .log = plan_.log,
-                         .position = log_.position.value()},
-        core_.follower_log_endpoints());
+    core_.open_leader_log({.log_channel = core_.ctx.log_channel,
+                           .own_log_endpoint = core_.own_member().endpoints.log,
+                           .is_log_control_enabled = core_.ctx.is_log_control_enabled,
+                           .is_single_member = core_.voters().size() == 1,
+                           .log = plan_.log,
+                           .position = log_.position.value()});
 }
 
 rules::Position Election::counted_quorum() const {
@@ -124,7 +120,7 @@ msg::NewLeadershipTerm Election::announcement(rules::Term log_term) const {
 
 /// Not before the log's session is known, which followers ask for.
 void Election::answer(const ClusterMember& member, rules::Term log_term) {
-    if (core_.leader_log->publication() == nullptr) return;
+    if (core_.leader_log()->publication() == nullptr) return;
     // This log cannot show where that member's log went astray, so the member needs a snapshot.
     if (core_.log_extent.begins_after(log_term)) return;
     core_.send(member, announcement(log_term));
@@ -133,7 +129,7 @@ void Election::answer(const ClusterMember& member, rules::Term log_term) {
 /// Who leads, and what a quorum has: now and then, and when there is news.
 int Election::announce() {
     if (core_.is_single_member()) return 0;
-    core_.leader_log->poll_destinations(core_.now_ns(), core_.errors);
+    core_.leader_log()->poll_destinations(core_.now_ns(), core_.errors);
     const bool is_time = is_due(core_.ctx.leader_heartbeat_interval_ns);
     if (is_time) core_.broadcast(announcement(log_.term));
     const auto quorum = std::max(commit_position_to_announce(),
@@ -169,7 +165,7 @@ bool Election::restart_if_outvoted() {
 }
 
 int Election::leader_log_replication() {
-    if (!core_.leader_log->poll()) return 0;
+    if (!core_.leader_log()->poll()) return 0;
     update_own_position(term());
     const int announced = announce();
     if (is_replication_stalled()) {
@@ -183,7 +179,7 @@ int Election::leader_log_replication() {
         return restart_if_outvoted() ? 1 : announced;
     }
     if (must_store_term_first()) store_term(log_.position);
-    core_.log_publisher.connect(*core_.leader_log->publication());
+    core_.log_publisher.connect(*core_.leader_log()->publication());
     set_state(ElectionState::leader_replay);
     return 1;
 }
@@ -213,26 +209,26 @@ int Election::leader_init() {
     update_own_position(term());
     const int announced = announce();
     if (core_.state() == ModuleState::snapshot) return announced;
-    const auto& log = *core_.leader_log;
-    if (!core_.recording) {
-        core_.set_term(term());
+    const auto& log = *core_.leader_log();
+    if (!core_.recording()) {
+        core_.enter_elected_term();
         begin_recording(log.recording_channel(), log.publication()->session_id(),
                         archive::SourceLocation::local);
         return 1;
     }
     if (!is_joining_) {
-        if (!core_.recording->poll()) {
+        if (!core_.recording()->poll()) {
             check_deadline("the recording of the log");
             return announced;
         }
         is_joining_ = true;
-        core_.set_log_recording_id(core_.recording->recording_id());
+        core_.use_log_recording(core_.recording()->recording_id());
         begin_join(leader_services_channel(log.recording_channel()),
                    log.publication()->session_id(), false);
     }
     if (!core_.join.poll()) return announced;
     if (planted(Fault::row_before_anybody_joined)) store_term(applied_);
-    auto& own = core_.own_member().progress;
+    auto& own = core_.report_own_log(term(), log_.position).progress;
     own.on_report({.position = own.match(), .is_of_leaders_term = true, .has_term_entry = true});
     set_state(ElectionState::leader_ready);
     return 1;
@@ -258,7 +254,7 @@ int Election::leader_ready() {
         .timestamp = core_.cluster_time(),
         .term_base_log_position = applied_.value(),
         .leader_member_id = core_.ctx.member_id,
-        .log_session_id = core_.leader_log->publication()->session_id(),
+        .log_session_id = core_.leader_log()->publication()->session_id(),
         .time_unit = to_wire(core_.ctx.time_unit),
         .app_version = app_version};
     if (!core_.log_publisher.append_new_leadership_term(event)) return work;
@@ -273,11 +269,13 @@ void Election::complete_as_leader() {
     core_.repeat_commit_position();
     core_.timers->set_current_time(now.cluster_time);
     core_.sessions.set_leadership(term().value(), core_.leader_id(),
-                                  encode_ingress_endpoints(core_.members));
+                                  encode_ingress_endpoints(core_.members()));
     core_.sessions.on_new_leadership(now);
-    // While the cluster is suspended, NEUTRAL would accept a request that then blocks RESUME.
-    core_.set_control_toggle(core_.state() == ModuleState::suspended ? ControlToggle::suspend
-                                                                     : ControlToggle::neutral);
+    if (core_.state() == ModuleState::suspended) {
+        core_.toggle.accept_only_resume();
+    } else {
+        core_.toggle.release();
+    }
     complete();
 }
 

@@ -111,7 +111,7 @@ void Fitness::check_reachability() {
             return peer.status && peer.status->asked_ns >= now_ns - timeout_ns &&
                    (*peer.status).*member == value;
         });
-        return found == peers.end() ? nullptr : find_member(replica_.members, found->id);
+        return found == peers.end() ? nullptr : find_member(replica_.members(), found->id);
     };
     const auto* redirecting = find_peer(&PeerStatus::has_callers, true);
     if (!replica_.may_append() || has_callers() || redirecting == nullptr) undoubted_ns_ = now_ns;

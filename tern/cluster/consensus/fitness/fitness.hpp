@@ -16,7 +16,7 @@ namespace tern::cluster {
 
 class Fitness {
   public:
-    Fitness(ReplicaState& replica, const MemberStanding& standing)
+    Fitness(const ReplicaState& replica, const MemberStanding& standing)
         : replica_(replica), standing_(standing) {}
 
     struct Facts {
@@ -51,7 +51,7 @@ class Fitness {
     void check_reachability();
     void publish(Impairments found);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const MemberStanding& standing_;
     IngressProbes probes_{replica_.ctx};
     DiskSpace space_{.threshold = replica_.ctx.low_storage_threshold};

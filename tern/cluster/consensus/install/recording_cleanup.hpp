@@ -15,7 +15,7 @@ class RecordingCleanup {
   public:
     static constexpr int kMaxAttempts = 10;
 
-    RecordingCleanup(ReplicaState& replica, MemberStanding& standing)
+    RecordingCleanup(const ReplicaState& replica, MemberStanding& standing)
         : replica_(replica), standing_(standing) {}
 
     /// Returns true when nothing is left to delete.
@@ -25,7 +25,7 @@ class RecordingCleanup {
   private:
     void drop_first();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     std::int64_t request_id_ = -1;
     std::int64_t retry_ns_ = INT64_MIN;

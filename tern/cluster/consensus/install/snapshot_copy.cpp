@@ -10,12 +10,12 @@
 
 namespace tern::cluster {
 
-SnapshotCopy::SnapshotCopy(ReplicaState& replica, MemberStanding& standing, PageExchange& pages,
-                           const Peer& source)
+SnapshotCopy::SnapshotCopy(const ReplicaState& replica, MemberStanding& standing,
+                           PageExchange& pages, const Peer& source)
     : replica_(replica),
       standing_(standing),
       pages_(pages),
-      member_(*find_member(replica.members, source.id)),
+      member_(*find_member(replica.members(), source.id)),
       lacks_stores_(source.status->has_store),
       originals_(source.status->snapshot),
       next_report_ns_(replica.now_ns() + kNanosPerSecond) {

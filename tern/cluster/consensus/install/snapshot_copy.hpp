@@ -19,7 +19,7 @@ namespace tern::cluster {
 class SnapshotCopy {
   public:
     /// `source` has a snapshot.
-    SnapshotCopy(ReplicaState& replica, MemberStanding& standing, PageExchange& pages,
+    SnapshotCopy(const ReplicaState& replica, MemberStanding& standing, PageExchange& pages,
                  const Peer& source);
 
     void on_signal(const archive::RecordingSignal& signal);
@@ -35,7 +35,7 @@ class SnapshotCopy {
     void begin_next_recording();
     [[nodiscard]] bool is_report_due();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     PageExchange& pages_;
     ClusterMember member_;

@@ -13,7 +13,7 @@ namespace tern::cluster {
 void SnapshotFetch::poll(std::optional<rules::LogEnd> committed) {
     committed_ = committed;
     if (std::exchange(is_repair_, needs_repair()) != needs_repair()) copy_.reset();
-    if (replica_.delegated_position() == kNullPosition && !is_repair_) return;
+    if (replica_.snapshots.delegated_position() == kNullPosition && !is_repair_) return;
     // A repair replaces the snapshot at this member's own position too, and any that follows it.
     const auto own_position =
         is_repair_ ? std::max(replica_.latest_snapshot_position(), standing_.repair_position()) - 1
@@ -42,7 +42,7 @@ bool SnapshotFetch::is_committed(std::int64_t position) const {
 /// A member that is catching up may never reach a peer's newest snapshot before the next one
 /// replaces it, so it copies one in advance.
 void SnapshotFetch::choose_source(std::int64_t own_position) {
-    if ((replica_.delegated_position() <= own_position && !is_repair_) ||
+    if ((replica_.snapshots.delegated_position() <= own_position && !is_repair_) ||
         replica_.now_ns() < retry_ns_ || planted(Fault::delegated_snapshot_not_copied)) {
         return;
     }
@@ -53,7 +53,7 @@ void SnapshotFetch::choose_source(std::int64_t own_position) {
         return peer.asked_ns >= fresh_ns && condition_of(peer).may(rules::Permission::vouch);
     });
     const bool needs_agreement =
-        !repairs_outcomes && (is_repair_ || (replica_.is_delegation_compared() &&
+        !repairs_outcomes && (is_repair_ || (replica_.snapshots.is_delegation_compared() &&
                                              !planted(Fault::unconfirmed_snapshot_copied)));
     const auto is_useful = [&](const PeerStatus& source) {
         const auto position = snapshot_end(source).position;
@@ -106,7 +106,8 @@ void SnapshotFetch::list_copy() {
                             entry->service_id);
     }
     log.force();
-    replica_.on_snapshot_listed(std::nullopt);
+    snapshots_.on_copy_listed();
+    replica_.counters.at(ModuleCounter::snapshot_count).increment();
     copy_.reset();
     failures_ = 0;
 }

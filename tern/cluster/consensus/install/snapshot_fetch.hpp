@@ -14,9 +14,14 @@ namespace tern::cluster {
 
 class SnapshotFetch {
   public:
-    SnapshotFetch(ReplicaState& replica, MemberStanding& standing,
-                  const MemberConditions& conditions, PageExchange& pages)
-        : replica_(replica), standing_(standing), conditions_(conditions), pages_(pages) {}
+    SnapshotFetch(const ReplicaState& replica, MemberStanding& standing,
+                  const MemberConditions& conditions, PageExchange& pages,
+                  SnapshotRecord& snapshots)
+        : replica_(replica),
+          standing_(standing),
+          conditions_(conditions),
+          pages_(pages),
+          snapshots_(snapshots) {}
 
     /// Only outside elections, and while the member has no snapshot of its own to list. `committed`
     /// is the part of the log that no leader can truncate.
@@ -37,10 +42,11 @@ class SnapshotFetch {
     [[nodiscard]] bool is_agreed(const PeerStatus& source) const;
     [[noreturn]] void restart_from_copy();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     const MemberConditions& conditions_;
     PageExchange& pages_;
+    SnapshotRecord& snapshots_;
     std::optional<rules::LogEnd> committed_;
     std::optional<SnapshotCopy> copy_;
     bool is_repair_ = false;  // The copy is to replace this member's diverged state (CON-21.2).

@@ -23,11 +23,11 @@ void replace_data(ReplicaState& replica, MemberStanding& standing,
     standing.set_disposable_recordings(std::move(ids));
     standing.forget_log();
     replica.files.replace_recording_log(entries);
-    replica.set_log_recording_id(-1);
+    replica.forget_log_recording();
     standing.on_installed(entries.empty() ? 0 : entries.front().log_position);
 }
 
-void replace_snapshots(ReplicaState& replica, MemberStanding& standing,
+void replace_snapshots(const ReplicaState& replica, MemberStanding& standing,
                        std::vector<RecordingLogEntry> entries) {
     for (const auto& entry : replica.files.recording_log().entries() | std::views::reverse) {
         if (entry.is_valid_term()) entries.push_back(entry);

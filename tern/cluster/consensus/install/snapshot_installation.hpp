@@ -45,7 +45,7 @@ void replace_data(ReplicaState& replica, MemberStanding& standing,
                   const std::vector<RecordingLogEntry>& entries);
 
 /// Makes these the only snapshot in recording.log. The log and the vote stay as they are.
-void replace_snapshots(ReplicaState& replica, MemberStanding& standing,
+void replace_snapshots(const ReplicaState& replica, MemberStanding& standing,
                        std::vector<RecordingLogEntry> entries);
 
 }  // namespace tern::cluster

@@ -47,9 +47,9 @@ void CloseSteps::await(const char* what, const std::function<bool()>& is_done) {
 }
 
 void CloseSteps::stop_log_recording() {
-    if (core_.archive == nullptr || !core_.archive->is_connected() || !core_.recording) return;
-    const auto subscription_id = core_.recording->subscription_id();
-    core_.recording->forget();
+    if (core_.archive == nullptr || !core_.archive->is_connected() || !core_.recording()) return;
+    const auto subscription_id = core_.recording()->subscription_id();
+    core_.recording()->forget();
     if (subscription_id == -1) return;
     const auto request = core_.archive->stop_recording(subscription_id);
     await("the archive to stop the log recording", [&] {

@@ -18,8 +18,8 @@ constexpr std::int32_t kSignalStop = 1;
 
 }  // namespace
 
-ModuleConnection::ModuleConnection(ModuleCore& core, Handlers handlers)
-    : core_(core), handlers_(std::move(handlers)) {
+ModuleConnection::ModuleConnection(ModuleIo& io, ModuleCore& core, Handlers handlers)
+    : io_(io), core_(core), handlers_(std::move(handlers)) {
     if (core_.aeron != nullptr) {
         if (!core_.aeron->context().use_conductor_invoker) {
             throw ConfigurationError("Aeron client must use conductor agent invoker");
@@ -42,7 +42,7 @@ int ModuleConnection::connect() {
 
 int ModuleConnection::connect_client() {
     if (core_.aeron == nullptr) {
-        core_.aeron = connecting_->poll();
+        io_.aeron = connecting_->poll();
         if (core_.aeron == nullptr) return 0;
         connecting_.reset();
     }
@@ -76,21 +76,21 @@ bool ModuleConnection::is_alone() {
 void ModuleConnection::open_resources() {
     auto& aeron = *core_.aeron;
     const auto& ctx = core_.ctx;
-    core_.counters.begin(aeron, ctx);
+    io_.counters.begin(aeron, ctx);
     core_.sessions.set_aeron(aeron);
     control_.begin(
         aeron, aeron.async_add_subscription(ctx.control_channel, ctx.consensus_module_stream_id));
     service_publication_.begin(
         aeron, aeron.async_add_publication(ctx.control_channel, ctx.service_stream_id));
-    core_.links =
-        std::make_unique<MemberLinks>(aeron, ctx, core_.members, core_.own_index(), core_.errors,
+    io_.links =
+        std::make_unique<MemberLinks>(aeron, ctx, core_.members(), core_.own_index(), core_.errors,
                                       core_.standing.state(), handlers_.on_member_message);
 }
 
 /// The module cannot run without them, so a refusal ends it.
 int ModuleConnection::await_resources() {
     try {
-        const bool has_counters = core_.counters.poll();
+        const bool has_counters = io_.counters.poll();
         const bool has_control = control_.poll() != nullptr;
         const bool has_publication = service_publication_.poll() != nullptr;
         const bool has_links = core_.links == nullptr || core_.links->poll_connect(core_.now_ns());
@@ -101,8 +101,7 @@ int ModuleConnection::await_resources() {
     }
     core_.errors.set_counter([this] { core_.counters.at(ModuleCounter::errors).increment(); });
     core_.services.connect(*service_publication_.get());
-    core_.set_state(ModuleState::init);
-    core_.set_role(Role::follower);
+    core_.on_connected();
     core_.counters.set(ModuleCounter::successor, -1);
     core_.counters.set(ModuleCounter::service_version, kNoServiceVersion);
     core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
@@ -120,8 +119,8 @@ int ModuleConnection::await_resources() {
             "others after every reboot. Set aeron.archive.file.sync.level=1 and "
             "aeron.archive.catalog.file.sync.level=1 for both (docs/durability.md)");
     }
-    core_.archive = std::make_unique<archive::AsyncArchiveClient>(archive_context(), *core_.aeron,
-                                                                  core_.platform);
+    io_.archive = std::make_unique<archive::AsyncArchiveClient>(archive_context(), *core_.aeron,
+                                                                core_.platform);
     phase_ = Phase::connect_archive;
     return 1;
 }
@@ -150,8 +149,8 @@ archive::ArchiveClientContext ModuleConnection::archive_context() {
         }
     };
     context.on_signal = [this](const archive::RecordingSignal& signal) {
-        if (signal.signal == kSignalStop && core_.recording) {
-            core_.recording->on_stopped(signal.subscription_id);
+        if (signal.signal == kSignalStop && core_.recording()) {
+            core_.recording()->on_stopped(signal.subscription_id);
         }
         handlers_.on_signal(signal);
     };
@@ -198,7 +197,7 @@ void ModuleConnection::disconnect() {
     control_.close();
     core_.sessions.close_all();
     core_.errors.set_counter({});
-    core_.counters.close();
+    io_.counters.close();
     connecting_.reset();
 }
 

@@ -24,7 +24,7 @@ class ModuleConnection {
         std::function<void(std::int64_t service_id)> on_service_gone;
     };
     /// Throws ConfigurationError if the context has a client that cannot be used.
-    ModuleConnection(ModuleCore& core, Handlers handlers);
+    ModuleConnection(ModuleIo& io, ModuleCore& core, Handlers handlers);
     ModuleConnection(const ModuleConnection&) = delete;
     ModuleConnection& operator=(const ModuleConnection&) = delete;
 
@@ -56,6 +56,7 @@ class ModuleConnection {
     [[nodiscard]] archive::ArchiveClientContext archive_context();
     int connect_archive();
 
+    ModuleIo& io_;
     ModuleCore& core_;
     Handlers handlers_;
     Phase phase_ = Phase::connect_client;

@@ -16,7 +16,7 @@ namespace tern::cluster {
 
 class RecordingLogCheck {
   public:
-    explicit RecordingLogCheck(ReplicaState& core) : core_(core) {}
+    explicit RecordingLogCheck(const ReplicaState& core) : core_(core) {}
     RecordingLogCheck(const RecordingLogCheck&) = delete;
     RecordingLogCheck& operator=(const RecordingLogCheck&) = delete;
 
@@ -29,7 +29,7 @@ class RecordingLogCheck {
     void take(const archive::Outcome& outcome);
     void finish();
 
-    ReplicaState& core_;
+    const ReplicaState& core_;
     bool is_under_way_ = false;
     std::vector<std::int64_t> unchecked_;  // recording ids
     std::vector<std::int64_t> missing_;

@@ -21,7 +21,7 @@ constexpr std::int64_t kMaxTimeoutsWithoutProgress = 30;
 void TerminationDuty::begin() {
     pending_ = Pending{core_.term(), core_.published_position()};
     start_timeout(core_.now_ns());
-    for (auto& member : core_.members) member.has_terminated = false;
+    for (auto& member : core_.reporting_members()) member.has_terminated = false;
     told_ns_ = 0;
     progress_ns_ = core_.now_ns();
     tell_others();
@@ -29,7 +29,7 @@ void TerminationDuty::begin() {
 
 void TerminationDuty::stop_work() {
     TERN_ASSERT(pending_.has_value(), "a member terminates only on request");
-    core_.set_state(ModuleState::terminating);
+    core_.begin_termination();
 }
 
 /// Again and again: a message may be lost, and hearing it twice does no harm.
@@ -37,7 +37,7 @@ int TerminationDuty::tell_others() {
     const auto now_ns = core_.now_ns();
     if (told_ns_ != 0 && now_ns - told_ns_ < core_.ctx.leader_heartbeat_interval_ns) return 0;
     told_ns_ = now_ns;
-    for (const auto& member : core_.members) {
+    for (const auto& member : core_.members()) {
         if (member.has_terminated || member.id == core_.ctx.member_id) continue;
         core_.send(member, msg::TerminationPosition{.leadership_term_id = pending_->term.value(),
                                                     .log_position = pending_->position.value()});
@@ -49,7 +49,7 @@ void TerminationDuty::on_ack(const msg::TerminationAck& ack) {
     const bool is_ours = core_.role() == Role::leader && pending_ &&
                          ack.leadership_term_id == pending_->term.value() &&
                          ack.log_position >= pending_->position.value();
-    auto* member = find_member(core_.members, ack.member_id);
+    auto* member = find_member(core_.reporting_members(), ack.member_id);
     if (is_ours && member != nullptr) member->has_terminated = true;
 }
 
@@ -104,11 +104,11 @@ int TerminationDuty::work() {
 
 bool TerminationDuty::have_others_ended() {
     std::uint64_t sum = 0;
-    for (const auto& member : core_.members) {
+    for (const auto& member : core_.members()) {
         sum += static_cast<std::uint64_t>(member.progress.match().value());
     }
     if (std::exchange(members_position_sum_, sum) != sum) progress_ns_ = core_.now_ns();
-    return std::ranges::none_of(core_.members,
+    return std::ranges::none_of(core_.members(),
                                 [&](const ClusterMember& member) { return is_awaited(member); });
 }
 
@@ -126,7 +126,7 @@ bool TerminationDuty::is_awaited(const ClusterMember& member) const {
 }
 
 void TerminationDuty::tell_of_missing_members() {
-    for (const auto& member : core_.members) {
+    for (const auto& member : core_.members()) {
         if (member.has_terminated || member.id == core_.ctx.member_id) continue;
         core_.errors.event(fmt::format("member {}{} within {} ms", member.id, kNotAcknowledged,
                                        core_.ctx.termination_timeout_ns / kNanosPerMilli));
@@ -144,7 +144,7 @@ void TerminationDuty::check_services_gone() {
 
 void TerminationDuty::leave() {
     const auto& termination = *pending_;
-    if (const auto* leader = find_member(core_.members, core_.leader_id());
+    if (const auto* leader = find_member(core_.members(), core_.leader_id());
         leader != nullptr && core_.role() == Role::follower) {
         core_.send(*leader, msg::TerminationAck{.leadership_term_id = termination.term.value(),
                                                 .log_position = termination.position.value(),
@@ -153,7 +153,7 @@ void TerminationDuty::leave() {
     core_.files.recording_log().commit_log_position(core_.term().value(),
                                                     termination.position.value());
     core_.files.recording_log().force();
-    core_.set_state(ModuleState::closed);
+    core_.close();
     throw AgentTermination("expected termination", true);
 }
 

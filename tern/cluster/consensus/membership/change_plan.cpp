@@ -122,7 +122,7 @@ class ChangePlanner {
         if (lists_member(members_, moved.front())) return finish();
         if (target_->is_in_contact)
             return wait(fmt::format("member {} is still running at its old address; stop it", id_));
-        find_member(members_, id_)->endpoints = moved.front().endpoints;
+        find_member(std::span(members_), id_)->endpoints = moved.front().endpoints;
         return issue();
     }
 
@@ -155,7 +155,7 @@ class ChangePlanner {
     }
 
     ChangePlan change_role(bool is_learner) {
-        find_member(members_, id_)->is_learner = is_learner;
+        find_member(std::span(members_), id_)->is_learner = is_learner;
         std::size_t voters = 0;
         std::size_t in_contact = 0;
         std::vector<std::int32_t> up_to_date;

@@ -114,11 +114,11 @@ int ConfigurationExchange::introduce() {
         !core_.standing.is_admitted() || (state.is_sealed && core_.is_electing());
     if (!is_looking || core_.now_ns() < next_send_ns_) return 0;
     next_send_ns_ = core_.now_ns() + core_.ctx.election_status_interval_ns;
-    const auto list = encode_cluster_members(core_.members);
+    const auto list = encode_cluster_members(core_.members());
     if (list.size() > kMaxMemberListLength) return 0;
     for (const auto& peer : core_.standing.peers().all()) {
         if (peer.status) continue;
-        core_.send(*find_member(core_.members, peer.id),
+        core_.send(*find_member(core_.members(), peer.id),
                    ConfigurationMessage{.member_id = core_.ctx.member_id, .member_list = list});
     }
     return 1;
@@ -147,7 +147,7 @@ bool ConfigurationExchange::is_own_cluster(const Configuration& offered, Cluster
     if (state.identity.is_set()) return state.identity == identity;
     if (core_.standing.is_voter()) return false;
     const auto members = offered.members();
-    return std::ranges::any_of(core_.members, [&](const ClusterMember& known) {
+    return std::ranges::any_of(core_.members(), [&](const ClusterMember& known) {
         // A raised directory has belonged to such a cluster, whose other members may all be new.
         const bool is_evidence =
             known.id != core_.ctx.member_id || core_.files.node_state().is_raised();
@@ -157,7 +157,7 @@ bool ConfigurationExchange::is_own_cluster(const Configuration& offered, Cluster
 
 void ConfigurationExchange::on_tool_request(ChangeRequest request) {
     request.relay_id = core_.ctx.member_id;
-    const auto* leader = find_member(core_.members, core_.leader_id());
+    const auto* leader = find_member(core_.members(), core_.leader_id());
     if (leader_ || election_ != nullptr || leader == nullptr) return answer(request);
     core_.send(*leader, request);
     const auto now_ns = core_.now_ns();
@@ -168,7 +168,7 @@ void ConfigurationExchange::on_tool_request(ChangeRequest request) {
 }
 
 void ConfigurationExchange::answer(const ChangeRequest& request) {
-    if (find_member(core_.members, request.relay_id) == nullptr) return;
+    if (find_member(core_.members(), request.relay_id) == nullptr) return;
     const auto answer = leader_ && !core_.is_election_due()
                             ? leader_->dispatcher().on_request(
                                   {static_cast<Operation>(request.change), request.member_id,
@@ -178,7 +178,7 @@ void ConfigurationExchange::answer(const ChangeRequest& request) {
     const ChangeReply reply{request.correlation_id, std::to_underlying(answer.state), answer.text};
     if (request.relay_id == core_.ctx.member_id) {
         core_.services.change_reply(reply);
-    } else if (const auto* relay = find_member(core_.members, request.relay_id)) {
+    } else if (const auto* relay = find_member(core_.members(), request.relay_id)) {
         core_.send(*relay, reply);
     }
 }
@@ -200,7 +200,7 @@ int ConfigurationExchange::poll() {
             continue;
         if (peer.status && peer.status->configuration == id && peer.status->asked_ns >= fresh_ns)
             continue;
-        send_configuration(*find_member(core_.members, peer.id));
+        send_configuration(*find_member(core_.members(), peer.id));
         ++sent;
     }
     return sent;

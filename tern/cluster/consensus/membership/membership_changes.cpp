@@ -59,7 +59,7 @@ LeaderView MembershipChanges::view() const {
     LeaderView view{.leader_id = core_.ctx.member_id,
                     .configuration = core_.standing.configuration()};
     if (!view.configuration.id.is_set()) view.configuration.id.term = core_.term();
-    for (const auto& member : core_.members) view.members.push_back(condition_of(member));
+    for (const auto& member : core_.members()) view.members.push_back(condition_of(member));
     view.is_sealed = core_.standing.state().is_sealed && !core_.standing.is_cluster_mixed();
     return view;
 }
@@ -85,9 +85,9 @@ MemberCondition MembershipChanges::condition_of(const ClusterMember& member) con
 }
 
 bool MembershipChanges::may_issue(const Configuration& next) const {
-    auto future = planted(Fault::only_former_voters_hold_log) ? core_.members : next.members();
+    auto future = planted(Fault::only_former_voters_hold_log) ? core_.members() : next.members();
     std::vector<rules::ChangeReport> reports;
-    for (const auto& member : core_.members) {
+    for (const auto& member : core_.members()) {
         const auto* listed = find_member(future, member.id);
         const bool has_log = member.progress.is_ready_at(core_.applied_limit());
         reports.push_back({.is_voter = !member.is_learner,
@@ -105,7 +105,7 @@ void MembershipChanges::issue(const Configuration& next) {
     if (!identity.is_set()) identity = ClusterIdentity::generate(core_.platform.random);
     core_.adopt(next, identity);
     // What is not committed yet has to be reported again, under the new configuration.
-    for (auto& member : core_.members) {
+    for (auto& member : core_.reporting_members()) {
         if (member.id == core_.ctx.member_id) continue;
         member.progress.on_log_end(member.progress.match(), core_.commit_position());
     }

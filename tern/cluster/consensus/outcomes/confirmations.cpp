@@ -9,7 +9,7 @@
 namespace tern::cluster {
 
 void Confirmations::on_marks(const MemberMarks& message) {
-    const ClusterMember* const sender = find_member(replica_.members, message.member_id);
+    const ClusterMember* const sender = find_member(replica_.members(), message.member_id);
     const std::size_t count = replica_.reports.latest_marks().size();
     const bool is_confirmed = message.are_confirmed != 0;
     if (sender == nullptr || sender->id == replica_.ctx.member_id || count == 0 ||
@@ -72,7 +72,7 @@ int Confirmations::send_own() {
     if (replica_.role() == Role::leader || replica_.is_learner() || !replica_.reports.is_logged())
         return 0;
     const auto& marks = replica_.reports.latest_marks();
-    const auto* const leader = find_member(replica_.members, replica_.leader_id());
+    const auto* const leader = find_member(replica_.members(), replica_.leader_id());
     if (leader == nullptr || leader->id == replica_.ctx.member_id || marks.front().position == 0)
         return 0;
     if (marks == sent_ && sent_term_ == replica_.term()) {
@@ -128,7 +128,7 @@ const ClusterMember* Confirmations::best_witness() const {
     for (const auto& [id, stored] : received_) {
         if (stored.is_confirmed || stored.marks.front().position <= furthest) continue;
         furthest = stored.marks.front().position;
-        best = find_member(replica_.members, id);
+        best = find_member(replica_.members(), id);
     }
     return best;
 }

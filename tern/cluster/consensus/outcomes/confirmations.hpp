@@ -18,7 +18,7 @@ class Confirmations {
     /// If marks confirm nothing for this long, the members differ, and a verdict must decide.
     static constexpr std::int64_t kStallNs = 20 * kNanosPerMilli;
 
-    Confirmations(ReplicaState& replica, const std::unique_ptr<MemberLinks>& links)
+    Confirmations(const ReplicaState& replica, const std::unique_ptr<MemberLinks>& links)
         : replica_(replica), links_(links) {}
 
     void on_marks(const MemberMarks& message);
@@ -48,7 +48,7 @@ class Confirmations {
     int pass_on_confirmation();
     void watch_progress();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const std::unique_ptr<MemberLinks>& links_;
     std::map<std::int32_t, Received> received_;  // the latest of each member
     bool has_new_ = false;

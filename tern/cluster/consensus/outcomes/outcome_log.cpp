@@ -18,7 +18,7 @@ constexpr std::int64_t kFreshVoteIntervals = 3;
 void OutcomeLog::begin_term() {
     term_ = {.begun_ns = replica_.now_ns(),
              .elapsed_at_ns = replica_.now_ns(),
-             .settled_position = replica_.log_publisher.position()};
+             .settled_position = log_.position()};
     seen_revision_ = 0;
 }
 
@@ -32,7 +32,7 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
     if ((kind == OutcomeEntry::Kind::limits || kind == OutcomeEntry::Kind::limit_change) &&
         !planted(Fault::lowered_timeout_not_logged))
         term_.next_elapsed_ns = INT64_MIN;
-    return replica_.log_publisher.append_outcome_entry(entry);
+    return log_.append_outcome_entry(entry);
 }
 
 /// Format 2 begins before the first call, so a cluster that has only plain clients never gets it.
@@ -72,8 +72,7 @@ std::string_view OutcomeLog::find_obstacle() const {
 }
 
 bool OutcomeLog::begin_format(std::int64_t timestamp) {
-    if (!replica_.log_publisher.append_fence(timestamp, kOutcomesFormat) ||
-        !log_program_limits(timestamp))
+    if (!log_.append_fence(timestamp, kOutcomesFormat) || !log_program_limits(timestamp))
         return false;
     term_.has_begun_format = true;
     term_.elapsed_at_ns = replica_.now_ns();
@@ -112,7 +111,7 @@ std::int32_t OutcomeLog::common_format(std::int32_t presumed) const {
 bool OutcomeLog::raise_format(std::int64_t timestamp) {
     const std::int32_t next = common_format();
     if (next < kBoundedWorkFormat || next <= format()) return begin_undoing(timestamp);
-    if (!replica_.log_publisher.append_fence(timestamp, next) ||
+    if (!log_.append_fence(timestamp, next) ||
         !append(OutcomeEntry::Kind::format, {.value = next}, timestamp))
         return false;
     term_.format = next;
@@ -170,7 +169,7 @@ bool OutcomeLog::log_program_limits(std::int64_t timestamp) {
 }
 
 void OutcomeLog::on_vote(const OutcomeVote& vote) {
-    if (find_member(replica_.members, vote.member_id) == nullptr ||
+    if (find_member(replica_.members(), vote.member_id) == nullptr ||
         vote.digests.size() != replica_.reports.vote().digests.size())
         return;
     Vote& stored = term_.votes[vote.member_id];
@@ -239,10 +238,9 @@ std::int64_t OutcomeLog::pending_end() const {
 }
 
 bool OutcomeLog::is_settled() const {
-    return !is_logged() ||
-           (replica_.reports.is_logged() && pending_end() == 0 &&
-            replica_.reports.vote().has_open_outcomes == 0 &&
-            (logs_changes() || replica_.log_publisher.position() == term_.settled_position));
+    return !is_logged() || (replica_.reports.is_logged() && pending_end() == 0 &&
+                            replica_.reports.vote().has_open_outcomes == 0 &&
+                            (logs_changes() || log_.position() == term_.settled_position));
 }
 
 bool OutcomeLog::end_window(bool is_stopping) {
@@ -298,7 +296,7 @@ bool OutcomeLog::judge(std::int64_t window_end) {
     // Tern 1.1 may have to read this log, and cannot read a choice.
     if (verdict->agreement == Agreement::chosen && format() < kBoundedWorkFormat)
         verdict->agreement = hearing.compares_details ? Agreement::all : Agreement::decisions;
-    const bool is_last_entry = replica_.log_publisher.position() == window_end;
+    const bool is_last_entry = log_.position() == window_end;
     const auto position = append(OutcomeEntry::Kind::verdict,
                                  {.value = window_end,
                                   .detail = std::to_underlying(verdict->agreement),

@@ -23,9 +23,9 @@ class OutcomeLog {
     /// A window ends this long after its first outcome, or at once if responses wait for it.
     static constexpr std::int64_t kWindowNs = kNanosPerSecond;
 
-    OutcomeLog(ReplicaState& replica, const MemberStanding& standing,
-               const Confirmations& confirmations)
-        : replica_(replica), standing_(standing), confirmations_(confirmations) {}
+    OutcomeLog(const ReplicaState& replica, const MemberStanding& standing,
+               const Confirmations& confirmations, LogPublisher& log)
+        : replica_(replica), standing_(standing), confirmations_(confirmations), log_(log) {}
 
     /// This member has begun to lead. The functions below are for that time.
     void begin_term();
@@ -146,9 +146,10 @@ class OutcomeLog {
     std::optional<std::int64_t> append(OutcomeEntry::Kind kind, OutcomeEntry entry = {},
                                        std::optional<std::int64_t> timestamp = {});
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const MemberStanding& standing_;
     const Confirmations& confirmations_;
+    LogPublisher& log_;
     Term term_;
     std::int64_t seen_revision_ = 0;
     bool has_news_ = false;

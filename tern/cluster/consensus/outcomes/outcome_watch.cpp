@@ -108,7 +108,7 @@ void OutcomeWatch::announce(OutcomeCondition condition) {
 
 /// A vote is repeated while the leader may need it, because a message can be lost.
 int OutcomeWatch::send_vote() {
-    const auto* leader = find_member(replica_.members, replica_.leader_id());
+    const auto* leader = find_member(replica_.members(), replica_.leader_id());
     if (leader == nullptr || leader->id == replica_.ctx.member_id) return 0;
     OutcomeVote vote = replica_.reports.vote();
     vote.member_id = replica_.ctx.member_id;

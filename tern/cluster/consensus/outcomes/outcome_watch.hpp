@@ -17,7 +17,7 @@ namespace tern::cluster {
 
 class OutcomeWatch {
   public:
-    OutcomeWatch(ReplicaState& replica, MemberStanding& standing,
+    OutcomeWatch(const ReplicaState& replica, MemberStanding& standing,
                  const Confirmations& confirmations, const std::unique_ptr<MemberLinks>& links)
         : replica_(replica), standing_(standing), confirmations_(confirmations), links_(links) {}
 
@@ -36,7 +36,7 @@ class OutcomeWatch {
     void announce(OutcomeCondition condition);
     int send_vote();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     const Confirmations& confirmations_;
     const std::unique_ptr<MemberLinks>& links_;

@@ -14,7 +14,7 @@ namespace tern::cluster {
 
 class LogExtent {
   public:
-    explicit LogExtent(ReplicaState& replica) : replica_(replica) {}
+    explicit LogExtent(const ReplicaState& replica) : replica_(replica) {}
     LogExtent(const LogExtent&) = delete;
     LogExtent& operator=(const LogExtent&) = delete;
 
@@ -58,7 +58,7 @@ class LogExtent {
     void cancel();
 
   private:
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     LogRecordingExtent extent_;
     std::optional<std::int64_t> start_time_ms_;
     std::int32_t segment_length_ = 0;

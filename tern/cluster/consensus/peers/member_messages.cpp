@@ -18,7 +18,8 @@ void MemberMessages::decode_and_handle(ConstBytes bytes) {
         const auto sender_id = sender_of(*message, core_.leader_id());
         const auto stamp = read_stamp(bytes);
         if (!core_.standing.accepts(sender_id, stamp)) return;
-        if (auto* sender = find_member(core_.members, sender_id); sender != nullptr && !stamp) {
+        if (auto* sender = find_member(core_.reporting_members(), sender_id);
+            sender != nullptr && !stamp) {
             sender->abstains = false;
         }
         if (core_.state() == ModuleState::init) return;  // The member is still starting.
@@ -87,7 +88,7 @@ void MemberMessages::on_message(ConstBytes message) {
 
 /// Somebody looks for a leader.
 void MemberMessages::handle(const msg::CanvassPosition& message) {
-    auto* member = find_member(core_.members, message.follower_member_id);
+    auto* member = find_member(core_.reporting_members(), message.follower_member_id);
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     catchups_.stop(member->id);
     member->progress.on_canvass();
@@ -130,7 +131,7 @@ void MemberMessages::handle(const msg::RequestVote& message, rules::Configuratio
         !planted(Fault::vote_ignores_configuration)) {
         return;
     }
-    auto* candidate = find_member(core_.members, message.candidate_member_id);
+    auto* candidate = find_member(core_.reporting_members(), message.candidate_member_id);
     if (candidate == nullptr || candidate->id == core_.ctx.member_id) return;
     if (election_ != nullptr) return election_->on_request_vote(*candidate, message);
     const bool is_heard = !planted(Fault::vote_request_ignored);
@@ -156,7 +157,7 @@ void MemberMessages::on_leader_heartbeat(std::int32_t leader_id, rules::Term ter
 }
 
 void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
-    auto* leader = find_member(core_.members, message.leader_member_id);
+    auto* leader = find_member(core_.reporting_members(), message.leader_member_id);
     if (leader == nullptr || leader->id == core_.ctx.member_id) return;
     core_.versions.check_announced(message.app_version);
     const rules::Term term(message.leadership_term_id);
@@ -174,7 +175,7 @@ void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
 
 void MemberMessages::handle(const msg::AppendPosition& message,
                             rules::ConfigurationId configuration) {
-    auto* follower = find_member(core_.members, message.follower_member_id);
+    auto* follower = find_member(core_.reporting_members(), message.follower_member_id);
     if (follower == nullptr || core_.role() != Role::leader) return;
     const auto own_term = core_.own_member().leadership_term_id;
     if (message.leadership_term_id > own_term) return;
@@ -205,14 +206,14 @@ void MemberMessages::handle(const MemberMarks& message, rules::ConfigurationId c
 }
 
 void MemberMessages::handle(const msg::CatchupPosition& message) {
-    auto* follower = find_member(core_.members, message.follower_member_id);
+    auto* follower = find_member(core_.reporting_members(), message.follower_member_id);
     if (core_.role() != Role::leader || follower == nullptr) return;
     catchups_.on_catchup_position(*follower, message);
 }
 
 void MemberMessages::handle(const msg::StopCatchup& message) {
     const bool is_for_us = message.follower_member_id == core_.ctx.member_id;
-    if (is_for_us && core_.follower_log != nullptr) core_.follower_log->leave_catchup();
+    if (is_for_us && core_.follower_log() != nullptr) core_.follower_log()->leave_catchup();
 }
 
 void MemberMessages::handle(const msg::TerminationPosition& message) {

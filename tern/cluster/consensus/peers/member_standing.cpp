@@ -23,7 +23,7 @@ constexpr int kMaxFlippedTimeBits = 2;
 
 std::vector<std::int32_t> other_member_ids(const ReplicaState& replica) {
     std::vector<std::int32_t> ids;
-    for (const auto& member : replica.members) {
+    for (const auto& member : replica.members()) {
         if (member.id != replica.ctx.member_id) ids.push_back(member.id);
     }
     return ids;
@@ -115,7 +115,7 @@ void MemberStanding::apply_new_addresses() {
         lists_member(members, replica_.own_member()))
         return;
     for (auto& member : members) {
-        if (const auto* given = find_member(replica_.members, member.id))
+        if (const auto* given = find_member(replica_.members(), member.id))
             member.endpoints = given->endpoints;
     }
     state_.configuration.member_list = encode_cluster_members(members);
@@ -137,7 +137,7 @@ void MemberStanding::use_configuration() {
             own.id, replica_.files.directory()));
     }
     peers_.set_members(members, own.id);
-    replica_.set_members(std::move(members));
+    replica_.replace_members(std::move(members));
 }
 
 bool MemberStanding::has_data() const {

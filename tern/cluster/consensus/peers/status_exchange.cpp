@@ -43,7 +43,7 @@ StatusExchange::StatusExchange(ModuleCore& core, DataIntegrity& integrity,
                                      : static_cast<std::int64_t>(core.platform.random.next_u64())),
       start_ns_(core.now_ns()),
       members_digest_(static_cast<std::int64_t>(
-          archive::extend_digest(0, as_bytes(encode_cluster_members(core.members))))) {}
+          archive::extend_digest(0, as_bytes(encode_cluster_members(core.members()))))) {}
 
 bool StatusExchange::on_message(ConstBytes message) {
     const auto header = wire::MessageHeader::read(message);
@@ -57,7 +57,7 @@ bool StatusExchange::on_message(ConstBytes message) {
     const bool is_raised = configuration.is_set() || core_.standing.configuration().id.is_set();
     if (const auto query = wire::decode<StatusQuery>(message); query && stamp) {
         const bool is_listed = query->member_id != core_.ctx.member_id &&
-                               find_member(core_.members, query->member_id) != nullptr;
+                               find_member(core_.members(), query->member_id) != nullptr;
         if (stamp->is_set() && (configuration.is_set() || !is_listed))
             core_.standing.on_claim(*stamp);
         if (core_.is_single_member()) return true;
@@ -86,7 +86,7 @@ bool StatusExchange::accepts_list(std::int32_t sender_id, std::int64_t members_d
             fmt::format("member {} was started with another member list than this one, whose "
                         "ingress endpoints are {}. Start all members with the same --members or "
                         "aeron.cluster.members",
-                        sender_id, encode_ingress_endpoints(core_.members)),
+                        sender_id, encode_ingress_endpoints(core_.members())),
             Severity::error);
     }
     return false;
@@ -94,7 +94,7 @@ bool StatusExchange::accepts_list(std::int32_t sender_id, std::int64_t members_d
 
 /// The reply goes to the configured address of that member, so a stranger learns nothing.
 void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
-    const auto* member = find_member(core_.members, query.member_id);
+    const auto* member = find_member(core_.members(), query.member_id);
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     core_.standing.on_query(member->id, stamp);
     // Idle members fall into step, because a wake-up costs more than a message.
@@ -127,8 +127,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto condition = core_.conditions.own();
     const bool is_wanted =
         query.is_looking != 0 || core_.conditions.of(member.id).has(rules::flaw::kDiverged) ||
-        core_.ctx.is_snapshot_on_follower || core_.delegated_position() != kNullPosition ||
-        core_.ctx.retained_snapshots > 0;
+        core_.ctx.is_snapshot_on_follower ||
+        core_.snapshots.delegated_position() != kNullPosition || core_.ctx.retained_snapshots > 0;
     // A damaged snapshot may be a member's only source, and the archive verifies what it sends.
     if (is_wanted && !condition.has(rules::flaw::kDiverged)) {
         const bool may_be_earlier =
@@ -205,7 +205,7 @@ std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
 
 void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
                               rules::ConfigurationId configuration) {
-    auto* member = find_member(core_.members, reply.member_id);
+    auto* member = find_member(core_.reporting_members(), reply.member_id);
     const bool is_for_us = reply.query_nonce == nonce_ && reply.query_sent_ns >= start_ns_ &&
                            reply.query_sent_ns <= core_.now_ns();
     if (member == nullptr || member->id == core_.ctx.member_id || !is_for_us) return;

@@ -72,9 +72,9 @@ std::optional<rules::Position> ReadRounds::take_result() {
 }
 
 void ReadRounds::on_probe(const ReadProbe& probe, rules::ConfigurationId configuration) {
-    const auto asker = std::ranges::find(replica_.members, probe.member_id, &ClusterMember::id);
+    const auto asker = std::ranges::find(replica_.members(), probe.member_id, &ClusterMember::id);
     const auto vote = vote_on({rules::Term(probe.leadership_term_id), configuration});
-    if (asker == replica_.members.end() || !vote) return;
+    if (asker == replica_.members().end() || !vote) return;
     ++count_;
     links_->send(*asker,
                  ReadConfirmation{probe.round, vote->read_index ? vote->read_index->value() : -1,

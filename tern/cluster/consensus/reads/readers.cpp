@@ -57,7 +57,7 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     const std::int64_t id = session.ingress_image_correlation_id;
     close(id, "the client has connected again");
     auto& response = *session.response.get();
-    const std::string members = encode_ingress_endpoints(replica_.members);
+    const std::string members = encode_ingress_endpoints(replica_.members());
     QueryResult result = admission();
     result.reply = as_bytes(members);
     const bool is_admitted = result.status == QueryStatus::ok;

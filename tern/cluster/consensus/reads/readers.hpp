@@ -21,7 +21,7 @@ class Readers {
     /// While this much is waiting, readers meet back pressure.
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{4} << 20;
 
-    Readers(ReplicaState& replica, const MemberStanding& standing,
+    Readers(const ReplicaState& replica, const MemberStanding& standing,
             const MemberConditions& conditions, ReadRounds& rounds, const EventRights& rights)
         : replica_(replica),
           standing_(standing),
@@ -63,7 +63,7 @@ class Readers {
     /// Returns false if there is no room now.
     [[nodiscard]] bool send_time();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const MemberStanding& standing_;
     const MemberConditions& conditions_;
     ReadRounds& rounds_;

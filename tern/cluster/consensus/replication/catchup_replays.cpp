@@ -20,7 +20,7 @@ bool CatchupReplays::has(std::int32_t follower_id) const {
 
 void CatchupReplays::on_catchup_position(ClusterMember& follower,
                                          const msg::CatchupPosition& request) {
-    const auto* log = core_.leader_log ? core_.leader_log->publication() : nullptr;
+    const auto* log = core_.leader_log() ? core_.leader_log()->publication() : nullptr;
     if (log == nullptr || core_.log_recording_id() == -1) return;
     stop(follower.id);  // of a request of an earlier term, which came late
     follower.progress.on_catchup_request();
@@ -75,7 +75,7 @@ int CatchupReplays::poll() {
 
 /// Less than this is repaired by the live log, whose publication still has it.
 bool CatchupReplays::is_near(std::int64_t position) const {
-    const auto& log = *core_.leader_log->publication();
+    const auto& log = *core_.leader_log()->publication();
     return log.position() - position <= near_live_window(log.term_buffer_length());
 }
 
@@ -83,13 +83,13 @@ void CatchupReplays::on_append_position(ClusterMember& follower,
                                         const msg::AppendPosition& report) {
     const bool has_replay = has(follower.id);
     if (!has_replay && (report.flags & append_flags::kCatchup) == 0) return;
-    if (!core_.leader_log || core_.leader_log->publication() == nullptr) return;
+    if (!core_.leader_log() || core_.leader_log()->publication() == nullptr) return;
     // The follower must also reach what was published when it came near, and began to listen to the
     // live log. That mark stays put, or a follower with a slow disk would never reach it.
     auto& mark = follower.catchup_mark;
     const bool is_there = is_near(report.log_position) && report.log_position >= mark;
     if (mark == INT64_MAX || !is_near(report.log_position))
-        mark = core_.leader_log->publication()->position();
+        mark = core_.leader_log()->publication()->position();
     if (!is_there && !planted(Fault::catchup_ends_early)) return;
     stop(follower.id);
     if (planted(Fault::catchup_ends_unheard)) return;

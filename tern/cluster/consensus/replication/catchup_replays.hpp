@@ -20,7 +20,7 @@ namespace tern::cluster {
 class CatchupReplays {
   public:
     /// `on_refused` gets the position of a replay that the archive has refused.
-    CatchupReplays(ModuleCore& core, std::function<void(std::int64_t)> on_refused)
+    CatchupReplays(const ModuleCore& core, std::function<void(std::int64_t)> on_refused)
         : core_(core), on_refused_(std::move(on_refused)) {}
 
     void on_catchup_position(ClusterMember& follower,
@@ -49,7 +49,7 @@ class CatchupReplays {
     void stop(const Replay& replay);
     [[nodiscard]] bool is_near(std::int64_t position) const;
 
-    ModuleCore& core_;
+    const ModuleCore& core_;
     std::function<void(std::int64_t)> on_refused_;
     std::vector<Replay> replays_;
 };

@@ -18,7 +18,8 @@ namespace {
 /// Of RecordingSignal.
 constexpr std::int32_t kSignalReplicateEnd = 7;
 
-archive::ReplicationParams replication_params(ReplicaState& replica, const ClusterMember& leader,
+archive::ReplicationParams replication_params(const ReplicaState& replica,
+                                              const ClusterMember& leader,
                                               std::int64_t stop_position) {
     auto channels = member_replication_channels(replica.ctx.replication_channel,
                                                 leader.endpoints.archive_response);
@@ -37,7 +38,7 @@ archive::ReplicationParams replication_params(ReplicaState& replica, const Clust
 
 }  // namespace
 
-LogReplication::LogReplication(ReplicaState& replica, const ClusterMember& leader,
+LogReplication::LogReplication(const ReplicaState& replica, const ClusterMember& leader,
                                std::int64_t leader_recording_id, std::int64_t position,
                                std::int64_t stop_position)
     : replica_(replica),

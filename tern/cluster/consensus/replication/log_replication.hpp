@@ -16,7 +16,7 @@ namespace tern::cluster {
 class LogReplication {
   public:
     /// Into the log's recording, which ends at `position`, or into a new one when there is none.
-    LogReplication(ReplicaState& replica, const ClusterMember& leader,
+    LogReplication(const ReplicaState& replica, const ClusterMember& leader,
                    std::int64_t leader_recording_id, std::int64_t position,
                    std::int64_t stop_position);
     ~LogReplication();
@@ -42,7 +42,7 @@ class LogReplication {
     void watch();
     void await_end();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     State state_ = State::await_answer;
     std::int64_t request_id_;  // of what is awaited; -1: nothing
     std::int64_t replication_id_ = -1;

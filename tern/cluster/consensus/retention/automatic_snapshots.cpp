@@ -30,7 +30,7 @@ constexpr std::int64_t kFreshReportIntervals = 3;
 /// A snapshot of all members goes through the toggle, so that it takes turns with operators.
 void AutomaticSnapshots::poll(const ClusterNow& now) {
     if (!schedule_.is_on() || replica_.state() != ModuleState::active ||
-        replica_.awaits_checkpoint())
+        snapshots_.awaits_checkpoint())
         return;
     const auto now_ns = now.monotonic_ns;
     const SnapshotSchedule::Point here{replica_.commit_position(), now.epoch_ms * kNanosPerMilli};
@@ -59,7 +59,7 @@ void AutomaticSnapshots::poll(const ClusterNow& now) {
         }
         replica_.notify("all members take this snapshot, because no follower can be spared for it");
     }
-    replica_.request_toggle(ControlToggle::snapshot);
+    replica_.toggle.request(ControlToggle::snapshot);
 }
 
 SnapshotSchedule::Point AutomaticSnapshots::last_snapshot() const {
@@ -94,7 +94,7 @@ bool AutomaticSnapshots::may_delegate() const {
     const auto voters = replica_.voters().size();
     const bool have_diverged = replica_.counters.at(ModuleCounter::snapshot_comparison).get() ==
                                std::to_underlying(ComparisonResult::different);
-    return replica_.members.size() > quorum_threshold(voters) &&
+    return replica_.members().size() > quorum_threshold(voters) &&
            failures_ < kMaxFailedDelegations && !standing_.is_cluster_mixed() && !have_diverged &&
            !StoreDirectory::any_exists(replica_.platform.storage, replica_.files.directory());
 }
@@ -129,7 +129,7 @@ bool AutomaticSnapshots::awaits_digest() const {
 
 bool AutomaticSnapshots::is_in_progress(std::int64_t now_ns) {
     const auto timeout_ns = replica_.ctx.leader_heartbeat_timeout_ns;
-    const bool is_busy = std::ranges::any_of(replica_.members, [&](const ClusterMember& member) {
+    const bool is_busy = std::ranges::any_of(replica_.members(), [&](const ClusterMember& member) {
         return member.is_busy && member.is_active(now_ns, timeout_ns);
     });
     (is_busy ? busy_ns_ : idle_ns_) = now_ns;
@@ -172,7 +172,7 @@ std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
     const auto fresh_ns = kFreshReportIntervals * replica_.ctx.leader_heartbeat_interval_ns;
     std::vector<std::int32_t> takers;
     std::vector<std::int32_t> voters;
-    for (const auto& member : replica_.members) {
+    for (const auto& member : replica_.members()) {
         const bool is_fresh = member.is_active(replica_.now_ns(), fresh_ns);
         if (member.id == replica_.ctx.member_id || !is_fresh || !conditions_.keeps_up(member))
             continue;
@@ -188,19 +188,18 @@ std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
     std::erase_if(takers, [&](std::int32_t id) {
         return !can_be_taker(id) || !conditions_.of(id).may(rules::Permission::supply);
     });
-    const auto turn = replica_.ctx.is_snapshot_on_follower
-                          ? 0
-                          : static_cast<std::size_t>(replica_.snapshot_count());
+    const auto turn =
+        replica_.ctx.is_snapshot_on_follower ? 0 : static_cast<std::size_t>(snapshots_.count());
     return takers.empty() ? std::nullopt
                           : std::optional(takers[(failures_ + turn) % takers.size()]);
 }
 
 void AutomaticSnapshots::delegate(std::int32_t taker_id, const ClusterNow& now) {
-    const auto position = replica_.log_publisher.append_cluster_action(
+    const auto position = log_.append_cluster_action(
         wire::cluster::ClusterAction::snapshot, delegation_flags(taker_id), replica_.term().value(),
         replica_.term_base_position(), now.cluster_time);
     if (!position) return;
-    replica_.on_delegation(*position, taker_id == kAllFollowers);
+    snapshots_.on_delegation(*position, taker_id == kAllFollowers);
     delegation_ = {
         taker_id, {rules::Position(*position), now.epoch_ms * kNanosPerMilli}, now.monotonic_ns};
     progress_ns_ = now.monotonic_ns;

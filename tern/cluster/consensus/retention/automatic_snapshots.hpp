@@ -16,14 +16,16 @@ namespace tern::cluster {
 
 class AutomaticSnapshots {
   public:
-    AutomaticSnapshots(ReplicaState& replica, const MemberStanding& standing,
+    AutomaticSnapshots(const ReplicaState& replica, const MemberStanding& standing,
                        const MemberConditions& conditions, const DiskSpace& space,
-                       const SnapshotFetch& fetch)
+                       const SnapshotFetch& fetch, LogPublisher& log, SnapshotRecord& snapshots)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
           space_(space),
-          fetch_(fetch) {}
+          fetch_(fetch),
+          log_(log),
+          snapshots_(snapshots) {}
 
     void poll(const ClusterNow& now);
 
@@ -46,11 +48,13 @@ class AutomaticSnapshots {
     [[nodiscard]] std::optional<std::int32_t> choose_taker() const;
     void delegate(std::int32_t taker_id, const ClusterNow& now);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const MemberStanding& standing_;
     const MemberConditions& conditions_;
     const DiskSpace& space_;
     const SnapshotFetch& fetch_;
+    LogPublisher& log_;
+    SnapshotRecord& snapshots_;
     SnapshotSchedule schedule_{replica_.ctx.snapshot_log_length, replica_.ctx.snapshot_interval_ns};
     rules::Position seen_action_ = replica_.snapshot_action().position;
     std::optional<Delegation> delegation_;

@@ -73,7 +73,7 @@ int Eraser::poll() {
             return erase_tables(*job_);
         case Step::changes:
             if (!outcomes_.is_covered_up_to(job_->appended)) return 0;
-            job_->point = job_->appended = replica_.log_publisher.position();
+            job_->point = job_->appended = log_.position();
             job_->step = Step::padding;
             return 1;
         case Step::padding:
@@ -161,17 +161,16 @@ int Eraser::erase_tables(Job& job) {
 
 /// Three terms of padding also overwrite every buffer through which the log passes.
 int Eraser::pad(Job& job) {
-    LogPublisher& log = replica_.log_publisher;
-    std::int64_t length = std::int64_t{log.term_length()} * (job.request_id ? 3 : 1);
+    std::int64_t length = std::int64_t{log_.term_length()} * (job.request_id ? 3 : 1);
     for (const DataHolder& holder : exchange_.holders())
         length = std::max(
             length, std::min<std::int64_t>(holder.segment_length, archive::kMaxSegmentFileLength));
-    const std::int64_t before = log.position();
-    while (log.position() < job.point + length &&
-           log.position() - replica_.commit_position().value() < kMaxUncommittedPadding &&
-           log.append_padding()) {
+    const std::int64_t before = log_.position();
+    while (log_.position() < job.point + length &&
+           log_.position() - replica_.commit_position().value() < kMaxUncommittedPadding &&
+           log_.append_padding()) {
     }
-    job.appended = log.position();
+    job.appended = log_.position();
     if (job.appended >= job.point + length) job.step = Step::snapshot;
     return job.appended > before ? 1 : 0;
 }
@@ -183,13 +182,14 @@ int Eraser::take_snapshot(Job& job) {
         end_job({});
         return 1;
     }
-    if (replica_.awaits_checkpoint() || replica_.counters.at(ModuleCounter::control_toggle).get() !=
-                                            std::to_underlying(ControlToggle::neutral))
+    if (replica_.snapshots.awaits_checkpoint() ||
+        replica_.counters.at(ModuleCounter::control_toggle).get() !=
+            std::to_underlying(ControlToggle::neutral))
         return 0;
     if (job.has_asked_for_snapshot) {
         end_job("the snapshot has failed, so nothing was deleted. Run `tern errors` on the leader");
     } else {
-        job.has_asked_for_snapshot = replica_.request_toggle(ControlToggle::snapshot);
+        job.has_asked_for_snapshot = replica_.toggle.request(ControlToggle::snapshot);
     }
     return 0;
 }

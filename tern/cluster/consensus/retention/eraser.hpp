@@ -18,9 +18,13 @@ namespace tern::cluster {
 
 class Eraser {
   public:
-    Eraser(ReplicaState& replica, const MemberStanding& standing, OutcomeLog& outcomes,
-           RetentionExchange& exchange)
-        : replica_(replica), standing_(standing), outcomes_(outcomes), exchange_(exchange) {}
+    Eraser(const ReplicaState& replica, const MemberStanding& standing, OutcomeLog& outcomes,
+           RetentionExchange& exchange, LogPublisher& log)
+        : replica_(replica),
+          standing_(standing),
+          outcomes_(outcomes),
+          exchange_(exchange),
+          log_(log) {}
 
     /// Once it is done, the answer has the erased position, and then a blank and the names of those
     /// that have not confirmed it, if there are any.
@@ -56,10 +60,11 @@ class Eraser {
     void end_job(std::string refusal);
     [[nodiscard]] ChangeAnswer await_holders(const Result& result) const;
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const MemberStanding& standing_;
     OutcomeLog& outcomes_;
     RetentionExchange& exchange_;
+    LogPublisher& log_;
     std::optional<Job> job_;
     std::map<std::int64_t, Result> results_;  // by the id of the request
     RetryDelay retry_delay_{10 * kNanosPerSecond, 600 * kNanosPerSecond};

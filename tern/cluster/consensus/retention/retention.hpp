@@ -20,9 +20,9 @@ namespace tern::cluster {
 
 class Retention {
   public:
-    Retention(ReplicaState& replica, MemberStanding& standing, const MemberConditions& conditions,
-              const DiskSpace& space, LogExtent& extent, Scrubber& scrubber, StoreUpkeep& stores,
-              RetentionExchange& exchange)
+    Retention(const ReplicaState& replica, MemberStanding& standing,
+              const MemberConditions& conditions, const DiskSpace& space, LogExtent& extent,
+              Scrubber& scrubber, StoreUpkeep& stores, RetentionExchange& exchange)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
@@ -50,7 +50,7 @@ class Retention {
     [[nodiscard]] bool may_purge() const;
     void report_state(const std::vector<std::int64_t>& positions);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     const MemberConditions& conditions_;
     const DiskSpace& space_;

@@ -14,7 +14,7 @@ std::vector<DataHolder> RetentionExchange::holders() const {
     const std::int64_t fresh_ns = replica_.now_ns() - kSilenceNs;
     const std::int64_t snapshot = replica_.latest_snapshot_position();
     std::vector<DataHolder> all;
-    for (const ClusterMember& member : replica_.members) {
+    for (const ClusterMember& member : replica_.members()) {
         DataHolder& holder = all.emplace_back();
         if (member.id == replica_.ctx.member_id) {
             holder = {
@@ -90,7 +90,7 @@ bool RetentionExchange::on_message(ConstBytes message) {
     if (!header || header->template_id != RetentionNotice::kId) return false;
     const auto notice = wire::decode<RetentionNotice>(message);
     if (!notice ||
-        std::ranges::count(replica_.members, notice->member_id, &ClusterMember::id) == 0 ||
+        std::ranges::count(replica_.members(), notice->member_id, &ClusterMember::id) == 0 ||
         !standing_.accepts(notice->member_id, read_stamp(message)))
         return true;
     file_.ledger().merge(notice->points);

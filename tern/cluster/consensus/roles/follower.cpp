@@ -21,7 +21,7 @@ Follower::Follower(ModuleCore& core, LogReader& reader)
     : core_(core),
       consumer_(core, reader, *this),
       unreachable_count_(core.links->unreachable_count(core.leader_id())) {
-    consumer_.begin(*core_.follower_log->image());
+    consumer_.begin(*core_.follower_log()->image());
 }
 
 rules::Position Follower::committed_position() const {
@@ -31,7 +31,7 @@ rules::Position Follower::committed_position() const {
 }
 
 rules::Position Follower::reachable_position() const {
-    if (core_.follower_log->image()->is_closed()) return core_.commit_position();
+    if (core_.follower_log()->image()->is_closed()) return core_.commit_position();
     return std::max(core_.commit_position(),
                     std::min(core_.terms.notified_commit_position(), recorded_position_));
 }
@@ -61,7 +61,7 @@ int Follower::work() {
         is_behind_for_snapshot_ = false;
     }
     if (const auto& images = core_.ctx.unread_images) {
-        const std::int64_t log_id = core_.follower_log->image()->correlation_id();
+        const std::int64_t log_id = core_.follower_log()->image()->correlation_id();
         const bool is_paused = core_.state() == ModuleState::snapshot && is_behind_for_snapshot_ &&
                                !planted(Fault::paused_reader_stops_log);
         images->set_paused(is_paused ? log_id : kNullValue);
@@ -83,7 +83,7 @@ int Follower::report() {
 }
 
 int Follower::report(rules::Term term, rules::Position position, std::uint8_t flags) {
-    const auto* leader = find_member(core_.members, core_.leader_id());
+    const auto* leader = find_member(core_.members(), core_.leader_id());
     if (leader == nullptr) return 0;
     if (core_.state() == ModuleState::snapshot) flags |= append_flags::kBusy;
     const auto now_ns = core_.now_ns();
@@ -112,7 +112,7 @@ int Follower::report(rules::Term term, rules::Position position, std::uint8_t fl
 /// A leader that closes tells the end of its log: whoever has all of it need not wait.
 void Follower::look_for_end() {
     if (!core_.may_apply()) return;
-    const auto& image = *core_.follower_log->image();
+    const auto& image = *core_.follower_log()->image();
     const auto position = core_.append_position();
     const bool is_over = position && image.end_of_stream_position() <= position->value();
     if (position && !is_over && !image.is_closed()) return;
@@ -163,7 +163,7 @@ std::string Follower::evidence_against_leader() {
     }
     // If the leader has ended its log, the election starts when all of it is recorded.
     if (core_.links->unreachable_count(id) <= unreachable_count_ ||
-        core_.follower_log->image()->end_of_stream_position() != INT64_MAX ||
+        core_.follower_log()->image()->end_of_stream_position() != INT64_MAX ||
         planted(Fault::closed_leader_port_ignored))
         return {};
     return fmt::format("the consensus port of the leader, member {}, is closed", id);
@@ -183,7 +183,7 @@ void Follower::check_leader_gone() {
 /// services have applied what did arrive, because they could not join the catchup any earlier.
 void Follower::check_live_log() {
     const bool is_behind = recorded_position_ < core_.terms.notified_commit_position();
-    if (!is_behind || core_.follower_log->image()->active_transport_count() > 0) {
+    if (!is_behind || core_.follower_log()->image()->active_transport_count() > 0) {
         log_inactive_since_ns_.reset();
         return;
     }

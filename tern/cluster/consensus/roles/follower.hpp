@@ -16,7 +16,7 @@ namespace tern::cluster {
 
 class Follower final : public CommitSource {
   public:
-    /// The services and the archive have joined core.follower_log.
+    /// The services and the archive have joined core.follower_log().
     Follower(ModuleCore& core, LogReader& reader);
     Follower(const Follower&) = delete;
     Follower& operator=(const Follower&) = delete;

@@ -202,13 +202,13 @@ int Leader::slow_tick(const ClusterNow& now) {
         (void)changes_.on_request({.change = std::to_underlying(Operation::raise_level)});
     snapshots_.poll(now);
     if (core_.state() == ModuleState::active && core_.fitness.space().can_take_snapshot() &&
-        !core_.awaits_checkpoint() && core_.outcomes.take_snapshot_request())
+        !core_.snapshots.awaits_checkpoint() && core_.outcomes.take_snapshot_request())
         set_toggle(ControlToggle::snapshot);
-    int work = core_.awaits_checkpoint() ? 0 : check_control_toggle();
+    int work = core_.snapshots.awaits_checkpoint() ? 0 : check_control_toggle();
     if (core_.state() == ModuleState::active && may_log_outcomes() && !is_draining_ &&
         !is_aborting_ && !is_stopping_ && core_.fitness.space().can_take_snapshot())
         work += eraser_.poll();
-    core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
+    core_.leader_log()->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_space(now.monotonic_ns);
     // No client's silence counts while a slow service keeps the ingress from being read.
@@ -365,12 +365,12 @@ int Leader::check_control_toggle() {
     const auto value = core_.counters.at(ModuleCounter::control_toggle).get();
     const auto toggle = parse_control_toggle(value);
     if (!toggle) {
-        core_.set_control_toggle(ControlToggle::neutral);
+        core_.toggle.release();
         throw Error(fmt::format("invalid toggle value: {}", value));
     }
-    if (core_.is_toggled_by_tool(*toggle)) dispatcher_.on_toggle(*toggle);
+    if (core_.toggle.is_set_by_tool(*toggle)) dispatcher_.on_toggle(*toggle);
     if (*toggle == ControlToggle::resume && core_.state() == ModuleState::active) {
-        core_.set_control_toggle(ControlToggle::neutral);  // it would block every later request
+        core_.toggle.release();  // it would block every later request
     }
     is_aborting_ = core_.state() == ModuleState::active &&
                    (*toggle == ControlToggle::shutdown || *toggle == ControlToggle::abort);
@@ -380,21 +380,21 @@ int Leader::check_control_toggle() {
     switch (*toggle) {
         case ControlToggle::suspend:
             if (!append_action(Action::suspend, kActionFlagsDefault)) return 0;
-            core_.set_state(ModuleState::suspended);
+            core_.suspend();
             break;
         case ControlToggle::resume:
             if (!append_action(Action::resume, kActionFlagsDefault)) return 0;
-            core_.set_state(ModuleState::active);
+            core_.resume();
             // A suspension is nobody's silence.
             core_.sessions.refresh_activity(core_.now_ns());
-            core_.set_control_toggle(ControlToggle::neutral);
+            core_.toggle.release();
             break;
         case ControlToggle::snapshot:
             if (!append_action(Action::snapshot, kActionFlagsDefault)) return 0;
             break;
         case ControlToggle::standby_snapshot:
             if (!append_action(Action::snapshot, kActionFlagsStandbySnapshot)) return 0;
-            core_.set_control_toggle(ControlToggle::neutral);
+            core_.toggle.release();
             break;
         case ControlToggle::shutdown:
             if (!append_action(Action::snapshot, kActionFlagsDefault)) return 0;

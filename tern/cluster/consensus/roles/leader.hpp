@@ -31,7 +31,8 @@ class Leader final : private LeaderControls {
           termination_(termination),
           stall_(core.ctx.member_id, core.ctx.leader_heartbeat_timeout_ns,
                  core.ctx.leader_heartbeat_timeout_ns),
-          snapshots_(core, core.standing, core.conditions, core.fitness.space(), fetch) {
+          snapshots_(core, core.standing, core.conditions, core.fitness.space(), fetch,
+                     core.log_publisher, core.snapshots) {
         core_.outcomes.begin_term();
     }
 
@@ -48,7 +49,7 @@ class Leader final : private LeaderControls {
 
   private:
     [[nodiscard]] LeaderFacts facts() const override;
-    bool set_toggle(ControlToggle toggle) override { return core_.request_toggle(toggle); }
+    bool set_toggle(ControlToggle toggle) override { return core_.toggle.request(toggle); }
     ChangeAnswer change_membership(const ControlRequest& request) override;
     ChangeAnswer transfer(std::int32_t member_id) override {
         return transfer_.on_request(member_id);
@@ -91,10 +92,10 @@ class Leader final : private LeaderControls {
     TerminationDuty& termination_;
     StallDetector stall_;
     AutomaticSnapshots snapshots_;
-    Eraser eraser_{core_, core_.standing, core_.outcomes, core_.retention};
+    Eraser eraser_{core_, core_.standing, core_.outcomes, core_.retention, core_.log_publisher};
     ControlDispatcher dispatcher_{*this};
     LeadershipTransfer transfer_{core_, dispatcher_};
-    VersionRaise raise_{core_, transfer_, dispatcher_};
+    VersionRaise raise_{core_, transfer_, dispatcher_, core_.versions, core_.outcomes};
     MembershipChanges changes_{core_};
     OwnEntries own_entries_;     // only if a service has events
     bool is_aborting_ = false;   // no commands are appended while the log is being committed

@@ -19,7 +19,7 @@ void LeadershipTransfer::poll() {
         if (step_ == Step::idle) yield_if_impaired();
         if (step_ == Step::idle) return;
     }
-    const auto* target = find_member(core_.members, target_id_);
+    const auto* target = find_member(core_.members(), target_id_);
     if (target == nullptr || target->is_learner) return give_up("it is not a voter");
     const auto elapsed_ns = core_.now_ns() - step_begin_ns_;
     if (step_ == Step::await_target) {
@@ -47,7 +47,7 @@ void LeadershipTransfer::poll() {
 
 ChangeAnswer LeadershipTransfer::on_request(std::int32_t member_id) {
     if (member_id == core_.ctx.member_id) return {ChangeState::done};
-    const auto* const target = find_member(core_.members, member_id);
+    const auto* const target = find_member(core_.members(), member_id);
     if (target == nullptr || target->is_learner)
         return {ChangeState::refused, fmt::format("the cluster has no voter {}", member_id)};
     if (core_.ctx.appointed_leader_id != -1)
@@ -66,8 +66,8 @@ ChangeAnswer LeadershipTransfer::on_request(std::int32_t member_id) {
 }
 
 void LeadershipTransfer::begin(std::int64_t id) {
-    const auto found = std::ranges::find(core_.members, id, &ClusterMember::id);
-    if (found == core_.members.end() || id == core_.ctx.member_id) return reset();
+    const auto found = std::ranges::find(core_.members(), id, &ClusterMember::id);
+    if (found == core_.members().end() || id == core_.ctx.member_id) return reset();
     target_id_ = found->id;
     if (core_.ctx.appointed_leader_id != -1) {
         return give_up("aeron.cluster.appointed.leader.id is set");

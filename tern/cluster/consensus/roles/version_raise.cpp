@@ -10,20 +10,19 @@ namespace tern::cluster {
 
 void VersionRaise::poll() {
     if (step_ == Step::await_outcome) {
-        if (!core_.versions.has_uncommitted()) reset();
+        if (!versions_.has_uncommitted()) reset();
         return;
     }
     if (step_ == Step::await_script) return check_script();
     if (step_ == Step::idle) {
         // An earlier leader may have failed between the script and its new term.
         version_ = core_.reports.first().store.service_version;
-        if (core_.outcomes.logs_changes() && version_ > core_.versions.in_force())
-            return begin_term();
+        if (outcomes_.logs_changes() && version_ > versions_.in_force()) return begin_term();
         version_ = core_.counters.at(ModuleCounter::requested_version).get();
         if (version_ == kNoServiceVersion) return;
         if (!std::exchange(is_request_logged_, false))
             dispatcher_.on_counter(Operation::raise_version, version_);
-        if (version_ <= core_.versions.in_force()) return reset();
+        if (version_ <= versions_.in_force()) return reset();
         begin_ns_ = core_.now_ns();
         step_ = Step::await_members;
     }
@@ -32,7 +31,7 @@ void VersionRaise::poll() {
 
 ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
     if (step_ == Step::idle) {
-        const auto in_force = core_.versions.in_force();
+        const auto in_force = versions_.in_force();
         const bool is_dry_run = request.operation == Operation::try_version;
         if (request.number == in_force && is_dry_run)
             return {ChangeState::refused, "that version is in force, so its script has run"};
@@ -44,7 +43,7 @@ ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
         }
         if (request.id == request_id_ && !refusal_.empty()) return {ChangeState::refused, refusal_};
         if (request.id == request_id_ && has_dry_run_passed_) return {ChangeState::done};
-        if (is_dry_run && !core_.outcomes.logs_changes())
+        if (is_dry_run && !outcomes_.logs_changes())
             return {ChangeState::refused, "a dry run needs a store whose changes the log carries"};
         if (core_.counters.at(ModuleCounter::requested_version)
                 .compare_and_set(kNoServiceVersion, request.number)) {
@@ -68,7 +67,7 @@ void VersionRaise::check_members() {
         refuse(fmt::format("member {} implements {}. Upgrade it first", id, versions.describe()));
         return true;
     };
-    const auto own = core_.versions.supported().value_or(ServiceVersions{});
+    const auto own = versions_.supported().value_or(ServiceVersions{});
     if (is_refused_by(core_.ctx.member_id, own)) return;
     std::string obstacle;
     if (core_.state() != ModuleState::active || !transfer_.is_idle()) {
@@ -88,8 +87,8 @@ void VersionRaise::check_members() {
                 peer.id);
         }
     }
-    if (obstacle.empty() && core_.outcomes.logs_changes()) {
-        script_position_ = core_.outcomes.change_schema(version_, is_dry_run_).value_or(0);
+    if (obstacle.empty() && outcomes_.logs_changes()) {
+        script_position_ = outcomes_.change_schema(version_, is_dry_run_).value_or(0);
         if (script_position_ != 0) step_ = Step::await_script;
     } else if (obstacle.empty()) {
         begin_term();
@@ -111,7 +110,7 @@ void VersionRaise::check_script() {
 
 void VersionRaise::begin_term() {
     if (core_.state() != ModuleState::active || !transfer_.is_idle()) return;
-    core_.versions.prepare_raise(static_cast<std::int32_t>(version_));
+    versions_.prepare_raise(static_cast<std::int32_t>(version_));
     transfer_.begin_new_term();
     step_ = Step::await_outcome;
 }
@@ -127,7 +126,7 @@ void VersionRaise::refuse(const std::string& reason) {
 void VersionRaise::reset() {
     step_ = Step::idle;
     is_dry_run_ = false;
-    core_.versions.cancel_raise();
+    versions_.cancel_raise();
     core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
 }
 

@@ -16,8 +16,13 @@ namespace tern::cluster {
 
 class VersionRaise {
   public:
-    VersionRaise(ModuleCore& core, LeadershipTransfer& transfer, ControlDispatcher& dispatcher)
-        : core_(core), transfer_(transfer), dispatcher_(dispatcher) {}
+    VersionRaise(const ModuleCore& core, LeadershipTransfer& transfer,
+                 ControlDispatcher& dispatcher, VersionState& versions, OutcomeLog& outcomes)
+        : core_(core),
+          transfer_(transfer),
+          dispatcher_(dispatcher),
+          versions_(versions),
+          outcomes_(outcomes) {}
 
     /// Call it only while no handover is in progress.
     void poll();
@@ -32,9 +37,11 @@ class VersionRaise {
     void refuse(const std::string& reason);
     void reset();
 
-    ModuleCore& core_;
+    const ModuleCore& core_;
     LeadershipTransfer& transfer_;
     ControlDispatcher& dispatcher_;
+    VersionState& versions_;
+    OutcomeLog& outcomes_;
     bool is_request_logged_ = false;
     Step step_ = Step::await_outcome;  // This term may be the result of a request.
     std::int64_t version_ = kNoServiceVersion;

@@ -221,7 +221,7 @@ SnapshotDigest DataIntegrity::own_digest() {
     const auto digest = scrubber_.digest();
     const bool is_installed =
         digest.position > 0 && digest.position == standing_.state().installed_position;
-    if (!is_installed && !replica_.may_be_copy(digest.position)) own_digest_ = digest;
+    if (!is_installed && !replica_.snapshots.may_be_copy(digest.position)) own_digest_ = digest;
     return own_digest_.position <= replica_.reports.certain_until() ? own_digest_
                                                                     : SnapshotDigest{};
 }

@@ -23,8 +23,9 @@ namespace tern::cluster {
 
 class DataIntegrity {
   public:
-    DataIntegrity(ReplicaState& replica, MemberStanding& standing, MemberConditions& conditions,
-                  const LogExtent& extent, LogRepair& log_repair, StoreUpkeep& stores)
+    DataIntegrity(const ReplicaState& replica, MemberStanding& standing,
+                  MemberConditions& conditions, const LogExtent& extent, LogRepair& log_repair,
+                  StoreUpkeep& stores)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
@@ -83,7 +84,7 @@ class DataIntegrity {
     void compare();
     void judge(bool is_outvoted);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     MemberStanding& standing_;
     MemberConditions& conditions_;
     const LogExtent& extent_;

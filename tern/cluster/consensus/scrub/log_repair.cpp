@@ -91,7 +91,7 @@ LogRepair::Result LogRepair::fetch(Job& job) {
     if (now_ns < job.next_request_ns) return Result::pending;
     if (job.next_request_ns != INT64_MIN) ++job.source;  // The last request was not answered.
     job.next_request_ns = now_ns + kRangeRetryNs;
-    if (const auto* member = find_member(replica_.members, peers[job.source % peers.size()].id))
+    if (const auto* member = find_member(replica_.members(), peers[job.source % peers.size()].id))
         links_->send(*member, request_of(job));
     return Result::pending;
 }
@@ -114,7 +114,7 @@ void LogRepair::on_reply(const LogRangeReply& reply) {
 
 /// A request that cannot be met gets no reply, and its sender asks the next peer.
 void LogRepair::on_request(const LogRangeRequest& request) {
-    const auto* const member = find_member(replica_.members, request.member_id);
+    const auto* const member = find_member(replica_.members(), request.member_id);
     const auto term = term_at(replica_.files.recording_log(), request.position);
     auto known = std::max(standing_.committed_position(), replica_.commit_position());
     if (request.is_voter == 1 && standing_.is_voter() &&

@@ -26,7 +26,7 @@ class LogRepair {
     enum class Result : std::uint8_t { pending, repaired, no_damage, failed };
 
     /// `log_end` gives the end of this member's log, or 0 while that is unknown or changing.
-    LogRepair(ReplicaState& replica, const MemberStanding& standing,
+    LogRepair(const ReplicaState& replica, const MemberStanding& standing,
               const std::unique_ptr<MemberLinks>& links, std::function<rules::Position()> log_end)
         : replica_(replica), standing_(standing), links_(links), log_end_(std::move(log_end)) {}
 
@@ -59,7 +59,7 @@ class LogRepair {
     [[nodiscard]] StoredRecording find_log(std::int64_t end) const;
     [[nodiscard]] LogRangeRequest request_of(const Job& job) const;
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const MemberStanding& standing_;
     const std::unique_ptr<MemberLinks>& links_;
     std::function<rules::Position()> log_end_;

@@ -19,7 +19,7 @@ constexpr std::int64_t kScanBytesPerPoll = 64 * 1024;
 
 }  // namespace
 
-RecordingScan::RecordingScan(ReplicaState& replica, const Spec& spec, std::uint64_t digest)
+RecordingScan::RecordingScan(const ReplicaState& replica, const Spec& spec, std::uint64_t digest)
     : replica_(replica), spec_(spec), digest_(digest), progress_ns_(replica.now_ns()) {
     describe();
 }

@@ -23,7 +23,7 @@ class RecordingScan {
         Digest digest = Digest::none;
     };
     /// `digest` is that of the recordings before this one in the snapshot.
-    RecordingScan(ReplicaState& replica, const Spec& spec, std::uint64_t digest);
+    RecordingScan(const ReplicaState& replica, const Spec& spec, std::uint64_t digest);
     ~RecordingScan();
     RecordingScan(const RecordingScan&) = delete;
     RecordingScan& operator=(const RecordingScan&) = delete;
@@ -41,7 +41,7 @@ class RecordingScan {
     void digest_service(ConstBytes payload, const client::Header& header);
     void digest_module(ConstBytes payload, const client::Header& header);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     Spec spec_;
     std::uint64_t digest_;
     std::int64_t request_id_ = -1;

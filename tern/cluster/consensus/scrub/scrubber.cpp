@@ -7,7 +7,7 @@
 
 namespace tern::cluster {
 
-Scrubber::Scrubber(ReplicaState& replica)
+Scrubber::Scrubber(const ReplicaState& replica)
     : replica_(replica),
       next_pass_ns_(replica.now_ns() + std::min(kFirstPassAfterNs, replica.ctx.scrub_interval_ns)) {
 }
@@ -93,8 +93,8 @@ bool Scrubber::verify_latest_snapshot() {
 int Scrubber::poll() {
     if (replica_.ctx.scrub_bytes_per_second == 0) return 0;
     // One snapshot is finished first, or none would be if they came faster than they are read.
-    if (snapshot_.empty() && std::exchange(planned_snapshot_count_, replica_.snapshot_count()) !=
-                                 replica_.snapshot_count()) {
+    if (snapshot_.empty() && std::exchange(planned_snapshot_count_, replica_.snapshots.count()) !=
+                                 replica_.snapshots.count()) {
         plan_snapshot();
     }
     const auto now_ns = replica_.now_ns();

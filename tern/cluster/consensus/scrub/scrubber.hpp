@@ -20,7 +20,7 @@ class Scrubber {
     /// The first pass comes this soon, so that a member that restarts often is scrubbed too.
     static constexpr std::int64_t kFirstPassAfterNs = 3600 * kNanosPerSecond;
 
-    explicit Scrubber(ReplicaState& replica);
+    explicit Scrubber(const ReplicaState& replica);
 
     /// Reads the latest snapshot as fast as it can, before it is loaded. Returns true when done.
     /// Throws MissingRecording, too.
@@ -56,7 +56,7 @@ class Scrubber {
     std::int64_t scan(bool is_needed);
     void end_scan();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     std::optional<RecordingScan> scan_;  // of the first in `snapshot_`, or else in `pass_`
     std::deque<RecordingScan::Spec> snapshot_;
     std::deque<RecordingScan::Spec> pass_;

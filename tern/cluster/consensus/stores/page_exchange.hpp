@@ -18,7 +18,7 @@ namespace tern::cluster {
 class PageExchange {
   public:
     /// `hold` keeps the snapshot at a position for a while.
-    PageExchange(ReplicaState& replica, const std::unique_ptr<MemberLinks>& links,
+    PageExchange(const ReplicaState& replica, const std::unique_ptr<MemberLinks>& links,
                  std::function<void(std::int64_t)> hold)
         : replica_(replica), links_(links), hold_(std::move(hold)) {}
 
@@ -33,7 +33,7 @@ class PageExchange {
     void on_request(const PageRequest& request);
     [[nodiscard]] bool send(PageRequest request, std::int32_t first_id, std::size_t attempt);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const std::unique_ptr<MemberLinks>& links_;
     std::function<void(std::int64_t)> hold_;
     PageInbox inbox_;

@@ -11,7 +11,7 @@
 
 namespace tern::cluster {
 
-StoreScrub::StoreScrub(ReplicaState& replica, const LogExtent& extent, PageExchange& pages)
+StoreScrub::StoreScrub(const ReplicaState& replica, const LogExtent& extent, PageExchange& pages)
     : replica_(replica),
       extent_(extent),
       pages_(pages),
@@ -57,7 +57,7 @@ void StoreScrub::plan_changes() {
     });
     verified_position_ = latest_.empty() ? INT64_MAX : trusted;
     next_lengths_ = {};
-    planned_snapshot_count_ = replica_.snapshot_count();
+    planned_snapshot_count_ = replica_.snapshots.count();
 }
 
 /// A file that has vanished suggests that others have, too.
@@ -77,7 +77,7 @@ void StoreScrub::plan_pass() {
 int StoreScrub::poll(bool is_urgent) try {
     const std::int64_t rate = replica_.ctx.scrub_bytes_per_second;
     if (rate == 0 || reading_.is_running()) return 0;
-    if (changes_.empty() && planned_snapshot_count_ != replica_.snapshot_count()) plan_changes();
+    if (changes_.empty() && planned_snapshot_count_ != replica_.snapshots.count()) plan_changes();
     if (latest_.empty()) return 0;
     if (changes_.empty() && pass_.empty()) plan_pass();
     const std::int64_t now_ns = replica_.now_ns();

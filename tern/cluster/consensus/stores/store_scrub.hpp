@@ -24,7 +24,7 @@ struct StoreLengths {
 
 class StoreScrub {
   public:
-    StoreScrub(ReplicaState& replica, const LogExtent& extent, PageExchange& pages);
+    StoreScrub(const ReplicaState& replica, const LogExtent& extent, PageExchange& pages);
 
     /// While it is urgent, a new snapshot is read at full speed, because deletions wait for it.
     int poll(bool is_urgent);
@@ -50,7 +50,7 @@ class StoreScrub {
     void end_walk();
     void pause();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     const LogExtent& extent_;
     PageExchange& pages_;
     std::vector<Walk> latest_;

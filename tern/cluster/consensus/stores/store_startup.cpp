@@ -29,7 +29,7 @@ bool StoreStartup::verify() try {
 } catch (const DamagedPage& damage) {
     copy_.reset();
     throw DamagedData(
-        replica_.members.size() > 1
+        replica_.members().size() > 1
             ? damage.what()
             : fmt::format("{}. Run `tern restore` on this directory, which looks for an intact "
                           "snapshot, or on a backup",

@@ -13,7 +13,8 @@ namespace tern::cluster {
 
 class StoreStartup {
   public:
-    StoreStartup(ReplicaState& replica, PageExchange& pages) : replica_(replica), pages_(pages) {}
+    StoreStartup(const ReplicaState& replica, PageExchange& pages)
+        : replica_(replica), pages_(pages) {}
 
     [[nodiscard]] bool has_marked_store() const { return find_marked().has_value(); }
     /// Reads the latest snapshot of each store that is marked as damaged, and fetches damaged
@@ -28,7 +29,7 @@ class StoreStartup {
     [[nodiscard]] std::optional<StoreDirectory> find_marked() const;
     [[nodiscard]] bool read_latest(const StoreDirectory& directory);
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     PageExchange& pages_;
     std::optional<CheckpointCopy> copy_;
     std::optional<PageFetch> fetch_;

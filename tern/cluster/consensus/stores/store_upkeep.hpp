@@ -15,8 +15,8 @@ namespace tern::cluster {
 
 class StoreUpkeep {
   public:
-    StoreUpkeep(ReplicaState& replica, std::function<bool()> is_copying, const DiskSpace& space,
-                const LogExtent& extent, PageExchange& pages)
+    StoreUpkeep(const ReplicaState& replica, std::function<bool()> is_copying,
+                const DiskSpace& space, const LogExtent& extent, PageExchange& pages)
         : replica_(replica),
           is_copying_(std::move(is_copying)),
           space_(space),
@@ -43,7 +43,7 @@ class StoreUpkeep {
   private:
     void poll_merge();
 
-    ReplicaState& replica_;
+    const ReplicaState& replica_;
     std::function<bool()> is_copying_;
     const DiskSpace& space_;
     StoreScrub scrub_;
