@@ -144,8 +144,8 @@ set(tools_demo cluster/cluster_tool.* cluster/module_snapshot_text.cpp cluster/o
     metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp sql/sql_request.cpp
     sql/sql_service.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
-set(tools_load bench/bare_http.cpp bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/exactly_once_bench.cpp bench/http_bench.cpp
-    bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
+set(tools_load bench/bare_http.cpp bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/http_bench.cpp
+    bench/echo_member.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
     USES $<IF:$<BOOL:$<TARGET_PROPERTY:TERN_WITHOUT_GATEWAY>>,tern_node_core,tern_node>
         nlohmann_json::nlohmann_json CLI11::CLI11)

@@ -6,9 +6,11 @@
 #include <isa-l/crc64.h>
 #include <nmmintrin.h>
 
-#include <array>
 #include <cstdint>
 #include <cstring>
+#include <span>
+
+#include "tern/cluster/service/crc64.hpp"
 
 // {fmt} has all of itself in its headers, but leaves these templates to its library.
 namespace fmt::detail {
@@ -32,17 +34,5 @@ template char decimal_point_impl<char>(locale_ref);
 
 /// ISA-L's CRC-64/XZ, which members use to compare their snapshots.
 std::uint64_t crc64_ecma_refl(std::uint64_t init_crc, const unsigned char* buf, std::uint64_t len) {
-    static constexpr auto kTable = [] {
-        constexpr std::uint64_t kPolynomial = 0xC96C'5795'D787'0F42U;
-        std::array<std::uint64_t, 256> table{};
-        for (std::uint64_t byte = 0; byte < table.size(); ++byte) {
-            auto crc = byte;
-            for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ ((crc & 1U) * kPolynomial);
-            table[byte] = crc;
-        }
-        return table;
-    }();
-    auto crc = ~init_crc;
-    for (; len > 0; --len) crc = kTable[(crc ^ *buf++) & 0xFFU] ^ (crc >> 8U);
-    return ~crc;
+    return tern::cluster::crc64(std::as_bytes(std::span(buf, len)), init_crc);
 }

@@ -5,9 +5,7 @@ yardstick of the restore is `rclone copy` of the same objects, with a sync. Run 
 """
 
 import argparse
-import json
 import os
-import re
 import statistics
 import subprocess
 import sys
@@ -16,7 +14,16 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from bench_common import ROOT, Members, find_tern, output_of, run_bench
+from bench_common import (
+    ROOT,
+    Members,
+    find_tern,
+    output_of,
+    peak_mib,
+    print_figures,
+    run_bench,
+    seconds_of,
+)
 
 sys.path.append(str(ROOT / "tests/http"))
 from http_rig import enter_test_machine
@@ -26,17 +33,6 @@ PATIENCE_S = 1800
 SERVER = f"http://127.0.0.1:{S3_PORT}"
 ADD_50_MB = """WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 12500)
 INSERT INTO t SELECT randomblob(4000) FROM n"""
-
-
-def seconds_of(*command: str | Path) -> float:
-    began = time.monotonic()
-    output_of(*command, timeout=PATIENCE_S)
-    return time.monotonic() - began
-
-
-def peak_mib(process: subprocess.Popen[bytes]) -> float:
-    status = Path(f"/proc/{process.pid}/status").read_text()
-    return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) / 1024
 
 
 def load(tern: str, flags: list[str], seconds: float) -> tuple[float, float]:
@@ -119,10 +115,7 @@ def main() -> None:
         stack.callback(start_seaweedfs(Path("s3").resolve()).kill)
         figures = measure_calls(tern, arguments.rounds, arguments.seconds)
         figures |= measure_restore(tern, arguments.megabytes)
-    if arguments.json:
-        print(json.dumps(figures))
-    else:
-        print("\n".join(f"{name:<22}{value:>10.2f}" for name, value in figures.items()))
+    print_figures(figures, arguments.json)
 
 
 if __name__ == "__main__":

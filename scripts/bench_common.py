@@ -1,5 +1,6 @@
 """Runs the programs of the benchmarks in this directory."""
 
+import json
 import re
 import signal
 import socket
@@ -51,6 +52,24 @@ def output_of(*command: str | Path, timeout: float | None = None) -> str:
     if process.returncode != 0:
         raise subprocess.CalledProcessError(process.returncode, command)
     return output
+
+
+def seconds_of(*command: str | Path, timeout: float = 1800) -> float:
+    began = time.monotonic()
+    output_of(*command, timeout=timeout)
+    return time.monotonic() - began
+
+
+def peak_mib(process: subprocess.Popen[bytes]) -> float:
+    status = Path(f"/proc/{process.pid}/status").read_text()
+    return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) / 1024
+
+
+def print_figures(figures: dict[str, float], as_json: bool) -> None:
+    if as_json:
+        print(json.dumps(figures))
+    else:
+        print("\n".join(f"{name:<22}{value:>10.2f}" for name, value in figures.items()))
 
 
 @contextmanager

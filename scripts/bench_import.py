@@ -5,27 +5,18 @@ The memory is the most that a member has had resident, with its default cache of
 """
 
 import argparse
-import json
-import re
 import subprocess
 import sys
-import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from bench_common import ROOT, Members, output_of, run_bench
+from bench_common import ROOT, Members, output_of, peak_mib, print_figures, run_bench, seconds_of
 
 TERN = ROOT / "build/release/bin/tern"
 PATIENCE_S = 1800
 ROWS = """PRAGMA journal_mode=OFF; CREATE TABLE events(id INTEGER PRIMARY KEY, account, note);
 WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {})
 INSERT INTO events SELECT i, random() % 1000000, randomblob(36) FROM n"""
-
-
-def seconds_of(*command: str | Path) -> float:
-    began = time.monotonic()
-    output_of(*command, timeout=PATIENCE_S)
-    return time.monotonic() - began
 
 
 def measure(arguments: argparse.Namespace) -> dict[str, float]:
@@ -45,9 +36,7 @@ def measure(arguments: argparse.Namespace) -> dict[str, float]:
         figures["import, s"] = seconds_of(TERN, "store", "import", source, *client)
         index = "CREATE INDEX by_account ON events(account)"
         figures["index, s"] = seconds_of(TERN, "sql", index, *client)
-        status = [Path(f"/proc/{each.pid}/status").read_text() for each in members.processes]
-        peak_kib = max(int(re.findall(r"VmHWM:\s*(\d+)", text)[0]) for text in status)
-    return figures | {"peak memory, MiB": peak_kib / 1024}
+        return figures | {"peak memory, MiB": max(map(peak_mib, members.processes))}
 
 
 def main() -> None:
@@ -60,10 +49,7 @@ def main() -> None:
         parser.error("--rows must be positive, and --dir a directory")
     subprocess.run(["./dev", "build", "release", "tern"], cwd=ROOT, check=True, stdout=sys.stderr)
     figures = measure(arguments)
-    if arguments.json:
-        print(json.dumps(figures))
-    else:
-        print("\n".join(f"{name:<22}{value:>8.1f}" for name, value in figures.items()))
+    print_figures(figures, arguments.json)
 
 
 if __name__ == "__main__":

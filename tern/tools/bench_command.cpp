@@ -15,17 +15,14 @@ void add_bench_command(Command& tern) {
     command.require_command();
     bench::add_archive_bench(command);
     bench::add_calls_bench(command);
-    bench::add_checksums_bench(command);
     bench::add_cluster_bench(command);
-    bench::add_exactly_once_bench(command);
     bench::add_http_bench(command);
     bench::add_security_bench(command);
     bench::add_join_bench(command);
-    bench::add_languages_bench(command);
+    bench::add_echo_member(command);
     bench::add_defaults_bench(command);
     bench::add_metrics_bench(command);
     bench::add_network_bench(command);
-    bench::add_node_bench(command);
     bench::add_snapshot_bench(command);
     bench::add_sockets_bench(command);
     bench::add_caller_bench(command);

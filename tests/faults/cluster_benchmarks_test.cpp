@@ -44,33 +44,6 @@ TEST_F(ClusterBenchmarks, CallsComparesASettingOrAProgramWithTheBaseline) {
     EXPECT_TRUE(missing.contains("no-such-tern")) << missing;
 }
 
-TEST_F(ClusterBenchmarks, ChecksumsReportsARatioWithItsIntervalForEachMessageLength) {
-    const auto result = run({"bench", "checksums", "--only", "synced", "--rounds", "2", "--pairs",
-                             "2", "--seconds", "0.05", "--warm-up", "100"});
-    ASSERT_EQ(result.at("cases").size(), 2U);
-    for (const auto& each : result.at("cases")) {
-        for (const char* name : {"messages_per_second", "cpu_us_per_message"}) {
-            const auto& values = each.at(name);
-            EXPECT_EQ(values.at("with").size(), 2U);
-            EXPECT_EQ(values.at("without").size(), 2U);
-            EXPECT_LE(values.at("ratio_low").get<double>(), values.at("ratio").get<double>());
-            EXPECT_GE(values.at("ratio_high").get<double>(), values.at("ratio").get<double>());
-        }
-    }
-}
-
-TEST_F(ClusterBenchmarks, ChecksumsRunsTheBaselineProgramAndChecksItsDefault) {
-    const auto failure_with = [](const std::string& program) {
-        return expect_exit(*start_tern({"bench", "checksums", "--only", "unsynced", "--rounds", "2",
-                                        "--pairs", "1", "--warm-up", "0", "--baseline", program}),
-                           1);
-    };
-    const auto missing = failure_with(scratch_.path() + "/no-such-tern");
-    EXPECT_TRUE(missing.contains("no-such-tern")) << missing;
-    const auto same = failure_with("/proc/self/exe");
-    EXPECT_TRUE(same.contains("a program without default checksums")) << same;
-}
-
 TEST_F(ClusterBenchmarks, JoinComparesAnInstallationWithACopyAndALoad) {
     const auto result = run({"bench", "join", "--state", "2m", "--rounds", "1"});
     const auto value = [&](const char* name) { return result.at(name).at(0).get<double>(); };
@@ -114,15 +87,6 @@ TEST_F(ClusterBenchmarks, ClusterRunsTheBaselineProgramAsItsOwnContender) {
                     1);
     EXPECT_TRUE(output.contains("round 1 of 1: baseline")) << output;
     EXPECT_TRUE(output.contains("no-such-tern")) << output;
-}
-
-TEST_F(ClusterBenchmarks, LanguagesReportsAServiceThatDoesNotStart) {
-    const auto output =
-        expect_exit(*start_tern({"bench", "languages", "--rounds", "2", "--seconds", "0.01",
-                                 "--messages", "10", "--service", "broken=echo no interpreter"}),
-                    1);
-    EXPECT_TRUE(output.contains("broken")) << output;
-    EXPECT_TRUE(output.contains("no interpreter")) << output;
 }
 
 TEST(SocketsBenchmark, WaitsForAnEchoThatStartsLater) {

@@ -23,8 +23,6 @@
 #include "tern/tools/bench/cluster_report.hpp"
 #include "tern/tools/bench/default_cluster.hpp"
 #include "tern/tools/bench/echo.hpp"
-#include "tern/tools/bench/etcd_client.hpp"
-#include "tern/tools/bench/etcd_processes.hpp"
 #include "tern/tools/bench/load_round.hpp"
 #include "tern/tools/bench/sustained_load.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
@@ -46,7 +44,6 @@ struct ClusterBenchOptions {
     std::string ssh_config;
     RemoteHosts hosts;
     std::string directory = "/var/tmp";
-    std::string etcd;
     std::string baseline;
     std::string chart;
     std::vector<std::string> columns;
@@ -225,19 +222,6 @@ class ClusterRound {
     EchoClient client_;
 };
 
-void measure_etcd(const ClusterBenchOptions& options, const platform::Platform& platform,
-                  ClusterFigures& figures) {
-    const BenchDirectory directory(options.directory, platform);
-    EtcdProcesses cluster(options.etcd, directory.path(), platform);
-    const auto client = connect_to_etcd(cluster.leader_endpoint(), platform.clock);
-    client->set_bytes_in_flight(options.bytes_in_flight);
-    LoadRound load(
-        *client, [&] { return cluster.cpu_time_ns(); }, options.duration_ns(), figures);
-    if (options.has("echo")) load.measure_round_trips(options.echo);
-    measure_under_load(load, options);
-    figures.resident_mib.push_back(in_mib(cluster.resident_bytes()));
-}
-
 /// What users run: a member program with --data, and calls from a default client.
 void measure_calls(const std::string& threading, const ClusterBenchOptions& options,
                    const platform::Platform& platform, ClusterFigures& figures) {
@@ -351,7 +335,6 @@ std::vector<Contender> contenders(const ClusterBenchOptions& options) {
                    {Contender::calls_single, Contender::calls_shared, Contender::bare_quorum,
                     Contender::bare_disk, Contender::tern_unsynced});
     }
-    if (!options.etcd.empty()) all.push_back(Contender::etcd);
     if (options.names("sustained")) all = {Contender::calls_single, Contender::calls_shared};
     const auto is_wanted = [&](Contender each) {
         return std::ranges::count(options.columns, to_string(each)) > 0;
@@ -392,9 +375,6 @@ void check_cluster_options(const ClusterBenchOptions& options) {
     if ((options.is_overload() || options.names("sustained")) && options.only.size() > 1) {
         throw ConfigurationError("overload and sustained cannot be combined with another --only");
     }
-    if (!options.etcd.empty() && !options.syncs) {
-        throw ConfigurationError("--etcd needs --sync, because etcd always syncs its log");
-    }
 }
 
 void measure_clusters(ClusterBenchOptions options) {
@@ -415,9 +395,7 @@ void measure_clusters(ClusterBenchOptions options) {
         for (const Contender contender : contenders(options)) {
             fmt::print(stderr, "round {} of {}: {}\n", round + 1, options.rounds,
                        to_string(contender));
-            if (contender == Contender::etcd) {
-                measure_etcd(options, platform, report[contender]);
-            } else if (contender >= Contender::calls_single) {
+            if (contender >= Contender::calls_single) {
                 measure_calls(contender == Contender::calls_single ? "single" : "shared", options,
                               platform, report[contender]);
             } else if (contender == Contender::bare_disk) {
@@ -492,12 +470,10 @@ void add_cluster_bench(Command& bench) {
         .add_option("--dir", options->directory,
                     "Parent directory for the members' data with --sync")
         .show_default();
-    command.add_option("--etcd", options->etcd, "Also measure this etcd program; needs --sync");
     command
         .add_option("--hosts", options->host_list,
                     "Run the members on three hosts over ssh; each is [USER@]HOST[=ADDRESS]")
-        .value_name("A,B,C")
-        .excludes("--etcd");
+        .value_name("A,B,C");
     command.add_option("--ssh-config", options->ssh_config, "Configuration file for ssh")
         .needs("--hosts");
     command.add_option("--baseline", options->baseline,

@@ -54,9 +54,8 @@ std::string median_cell(const std::vector<double>& values) {
 }  // namespace
 
 std::string_view to_string(Contender contender) noexcept {
-    constexpr std::array kNames{"upstream", "tern",         "tern unsynced",
-                                "etcd",     "bare disk",    "bare quorum",
-                                "baseline", "calls single", "calls shared"};
+    constexpr std::array kNames{"upstream",    "tern",     "tern unsynced", "bare disk",
+                                "bare quorum", "baseline", "calls single",  "calls shared"};
     return kNames[static_cast<std::size_t>(contender)];
 }
 
@@ -106,9 +105,8 @@ void print_cluster_json(const ClusterReport& report) {
 }
 
 std::string draw_cluster_chart(const ClusterReport& report) {
-    constexpr std::array kLabels{"Aeron",    "Tern",          "Tern, unsynced",
-                                 "etcd",     "Bare disk",     "Bare quorum",
-                                 "Baseline", "Calls, single", "Calls, shared"};
+    constexpr std::array kLabels{"Aeron",       "Tern",     "Tern, unsynced", "Bare disk",
+                                 "Bare quorum", "Baseline", "Calls, single",  "Calls, shared"};
     std::vector<LatencyCurve> curves;
     for (const auto& [contender, figures] : report) {
         curves.push_back({.name = kLabels[static_cast<std::size_t>(contender)], .points = {}});

@@ -13,7 +13,6 @@ enum class Contender : std::uint8_t {
     upstream,
     tern,
     tern_unsynced,
-    etcd,
     bare_disk,
     bare_quorum,
     baseline,
