@@ -96,9 +96,6 @@ endif()
 
 # The test kit, and the part of the simulator that it needs. The simulator's stacks come from Boost. An
 # installed Tern names that library directly, so that find_package(Tern) does not look for Boost.
-set(sim_core harness/actor harness/fault_options harness/nemesis harness/node_layout harness/node_operator
-    harness/run actors/driver_actor actors/node_actor)
-list(TRANSFORM sim_core REPLACE ".+" "sim/\\0.cpp")
 if(PROJECT_IS_TOP_LEVEL)
     find_package(Boost REQUIRED COMPONENTS context)
 else()
@@ -107,9 +104,8 @@ endif()
 if(TARGET Boost::context AND TARGET tern_node)
     tern_part(platform_sim OF platform FILES sim/.*
         USES tern_platform $<BUILD_INTERFACE:Boost::context> $<INSTALL_INTERFACE:boost_context>)
-    list(TRANSFORM sim_core PREPEND ${TERN_ROOT}/ OUTPUT_VARIABLE sim_core_sources)
-    tern_library(sim_core SOURCES ${sim_core_sources} USES tern_node tern_platform_sim)
-    tern_room(testing USES tern_sim_core)
+    tern_part(sim_core OF testing FILES sim/.* USES tern_node tern_platform_sim)
+    tern_room(testing USES tern_sim_core WITHOUT sim/.*)
     tern_room(capi USES tern_testing)
     tern_without_lto(tern_platform_sim)
     tern_without_lto(tern_sim_core)
@@ -143,9 +139,8 @@ set(tools_demo cluster/cluster_tool.* cluster/module_snapshot_text.cpp cluster/o
     cluster_tool.* configuration.cpp demo/.* demo_command.cpp directory_argument.cpp error_text.cpp health/health.cpp
     metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp sql/sql_request.cpp
     sql/sql_service.cpp)
-# What measures is built like what it measures; the rest of the tools writes text.
-set(tools_load bench/bare_http.cpp bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/http_bench.cpp
-    bench/echo_member.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
+# The samples carry data, so they are optimised. The rest of the tools writes text.
+set(tools_load samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
     USES $<IF:$<BOOL:$<TARGET_PROPERTY:TERN_WITHOUT_GATEWAY>>,tern_node_core,tern_node>
         nlohmann_json::nlohmann_json CLI11::CLI11)
@@ -158,32 +153,31 @@ tern_quick_to_build(tern_tools_line)
 tern_quick_to_build(tern_tools_demo)
 tern_quick_to_build(tern_tools)
 
-# The simulator of the whole house: a harness for tests, and a subcommand. Tests of it can do without
-# the tools, whose command lines take long to compile.
-tern_harness(sim USES tern_sim_core WITHOUT ${sim_core} sim/command/sim_command.cpp sim/model/.*)
-tern_without_lto(tern_sim)
-
-add_library(tern_main OBJECT apps/tern.cpp sim/command/sim_command.cpp)
-target_link_libraries(tern_main PUBLIC tern_sim tern_tools)
+add_library(tern_main OBJECT apps/tern.cpp)
+target_link_libraries(tern_main PUBLIC tern_tools)
 tern_knows_its_commit(tern_main)
-add_executable(tern)
-target_link_libraries(tern PRIVATE tern_main)
+
+# The program that is installed. A checkout's own `tern` also has the commands of lab/.
+add_executable(tern_packaged apps/no_lab_commands.cpp)
+target_link_libraries(tern_packaged PRIVATE tern_main)
+set_target_properties(tern_packaged PROPERTIES
+    OUTPUT_NAME tern RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/packaged)
 
 # The same to copy to another machine (x86-64). Static libraries come first and whole, so that the
 # shared ones are not needed; libstdc++, too, or GCC 12 crashes in link-time optimisation.
 # The C library stays shared: it looks up hosts and users as the machine says.
-add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp apps/older_glibc.cpp)
+add_executable(tern_static EXCLUDE_FROM_ALL apps/no_lab_commands.cpp apps/static_libraries.cpp apps/older_glibc.cpp)
 target_link_libraries(tern_static PRIVATE tern_main)
 include(cmake/static_libraries.cmake)
 target_link_options(tern_static PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed
-    LINKER:--push-state,-Bstatic,--whole-archive,${static_libraries},-lboost_context,-lstdc++,--pop-state)
+    LINKER:--push-state,-Bstatic,--whole-archive,${static_libraries},-lstdc++,--pop-state)
 
 if(TERN_C_LIBRARY_ONLY)
-    set(program tern)
+    set(program tern_packaged)
     if(TERN_IS_X86_64)
         set(program tern_static)
     endif()
-    set_target_properties(tern PROPERTIES EXCLUDE_FROM_ALL ON)
+    set_target_properties(tern_packaged PROPERTIES EXCLUDE_FROM_ALL ON)
     set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL OFF)
     install(PROGRAMS $<TARGET_FILE:${program}> TYPE BIN RENAME tern COMPONENT program)
     if(NOT CMAKE_BUILD_TYPE MATCHES "Deb")
@@ -192,33 +186,16 @@ if(TERN_C_LIBRARY_ONLY)
     return()
 endif()
 
+include(cmake/lab.cmake)
 include(cmake/install.cmake)
 find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
 target_link_libraries(platform_tests PRIVATE tern_node)
 
-# The same with the simulator alone, and with the demo alone: much less to build.
-add_executable(simulator EXCLUDE_FROM_ALL apps/simulator.cpp sim/command/sim_command.cpp)
-target_link_libraries(simulator PRIVATE tern_sim tern_tools_line)
+# The demo alone is much less to build.
 add_executable(tern_demo EXCLUDE_FROM_ALL apps/demo.cpp)
 target_link_libraries(tern_demo PRIVATE tern_tools_demo)
 set_target_properties(tern_demo tern_tools_demo tern_tools_line PROPERTIES TERN_WITHOUT_GATEWAY ON)
-
-# The consensus rules, played in every order. It has minutes of work: optimised in every build.
-file(GLOB model CONFIGURE_DEPENDS sim/model/*.cpp)
-file(GLOB membership_model CONFIGURE_DEPENDS sim/model/membership/*.cpp)
-add_executable(consensus_model ${model})
-add_executable(consensus_model_of_five ${model})
-add_executable(membership_model ${membership_model})
-foreach(program consensus_model consensus_model_of_five membership_model)
-    target_link_libraries(${program} PRIVATE tern_platform)
-    target_compile_options(${program} PRIVATE -O2)
-    target_compile_definitions(${program} PRIVATE TERN_NARROW_RULES)
-    tern_for_tests(${program})
-    tern_units(${program})
-    set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # they are of -O1
-endforeach()
-target_compile_definitions(consensus_model_of_five PRIVATE TERN_MODEL_OF_FIVE)
 
 tern_examples(USES tern_node)
 target_link_libraries(example_ledger_test PRIVATE tern_testing)
@@ -254,7 +231,7 @@ tern_fuzz_target(bucket           USES tern_node)
 tern_fuzz_target(http             USES tern_node)
 tern_fuzz_target(restore_point    USES tern_tools)
 tern_fuzz_target(sql_arguments    USES tern_tools)
-tern_fuzz_target(bench_hosts      USES tern_tools)
+tern_fuzz_target(bench_hosts      USES tern_bench)
 tern_fuzz_target(peers_file       USES tern_driver)
 tern_fuzz_target(sealed_socket    USES tern_driver)
 
@@ -262,14 +239,14 @@ tern_thread_tests(USES tern_cluster_service tern_driver)
 
 # Beside the rooms: what exercises the house as a whole.
 tern_test_support()
-tern_test_suite(sim_tests         DIR sim               USES tern_sim rapidcheck ALONE)
+tern_test_suite(sim_tests         DIR lab/sim           USES tern_sim rapidcheck ALONE)
 tern_test_suite(data_path_tests   DIR tests/data_path   USES tern_driver tern_client ALONE)
 tern_test_suite(cost_tests        DIR tests/cost        USES tern_node ALONE)
 set_source_files_properties(tests/cost/counted_calls.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON)  # calls that it counts must find its functions by linking
 tern_test_suite(integration_tests DIR tests/integration USES tern_test_support tern_tools)
 tern_test_suite(interop_tests     DIR tests/interop     USES tern_test_support tern_tools)
-tern_test_suite(fault_tests       DIR tests/faults      USES tern_sim tern_test_support tern_tools ${XDP_LINK_LIBRARIES})
+tern_test_suite(fault_tests       DIR tests/faults      USES tern_sim tern_test_support tern_bench ${XDP_LINK_LIBRARIES})
 add_executable(http_member tests/http/member.cpp)
 add_executable(typed_member tests/http/typed_member.cpp)
 foreach(program http_member typed_member)
@@ -277,15 +254,6 @@ foreach(program http_member typed_member)
     tern_for_tests(${program})
     tern_quick_to_build(${program})
 endforeach()
-foreach(program paced_member event_quorum)  # ./dev bench paced runs these.
-    add_executable(${program} EXCLUDE_FROM_ALL tests/bench/${program}.cpp)
-    target_include_directories(${program} PRIVATE ${TERN_ROOT})
-endforeach()
-target_link_libraries(paced_member PRIVATE tern_shared)
-add_executable(store_member EXCLUDE_FROM_ALL tests/bench/store_member.cpp)
-target_link_libraries(store_member PRIVATE tern_node sqlite3)
-add_executable(expiry_member EXCLUDE_FROM_ALL tests/bench/expiry_member.cpp)
-target_link_libraries(expiry_member PRIVATE tern_node)
 include(cmake/tidy.cmake)
 get_property(examples GLOBAL PROPERTY TERN_EXAMPLES)
 add_dependencies(integration_tests tern_demo ${examples})  # it runs them

@@ -4,10 +4,10 @@
 include(CMakePackageConfigHelpers)
 set(TERN_PACKAGE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Tern)
 
-install(TARGETS tern RUNTIME COMPONENT tern)
+install(TARGETS tern_packaged RUNTIME COMPONENT tern)
 install(CODE "
     set(share \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATADIR}\")
-    execute_process(COMMAND \"$<TARGET_FILE:tern>\" manual \"\${share}\" COMMAND_ERROR_IS_FATAL ANY)
+    execute_process(COMMAND \"$<TARGET_FILE:tern_packaged>\" manual \"\${share}\" COMMAND_ERROR_IS_FATAL ANY)
     file(GLOB pages \"\${share}/man/man1/tern*.1\")
     execute_process(COMMAND gzip -9nf \${pages} COMMAND_ERROR_IS_FATAL ANY)"
     COMPONENT tern)
@@ -23,9 +23,11 @@ endif()
 set(libraries base platform memory wire logbuffer client archive_client cluster_client cluster_service
     driver archive cluster node platform_sim sim_core testing)
 list(TRANSFORM libraries PREPEND tern_)
-add_dependencies(tern tern_testing)  # building the program builds everything that is installed
+# Building either program builds everything that is installed.
+add_dependencies(tern tern_packaged)
+add_dependencies(tern_packaged tern_testing)
 if(TERN_C_LIBRARY)
-    add_dependencies(tern tern_shared)
+    add_dependencies(tern_packaged tern_shared)
     tern_install_c_library()
 endif()
 install(TARGETS ${libraries} EXPORT Tern ARCHIVE COMPONENT development)

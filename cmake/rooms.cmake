@@ -197,27 +197,22 @@ function(tern_test_support)
     target_include_directories(tern_test_support PUBLIC ${CMAKE_BINARY_DIR}/generated)
 endfunction()
 
-# tern_harness(DIR USES libs... [WITHOUT patterns...]): the library tern_DIR of what several test
-# programs use: all *.cpp under DIR that are not tests, but for those of other programs.
-function(tern_harness dir)
-    cmake_parse_arguments(HARNESS "" "" "USES;WITHOUT" ${ARGN})
-    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${TERN_ROOT}/${dir}/*.cpp)
-    list(FILTER sources EXCLUDE REGEX "_test\\.cpp$")
-    foreach(pattern ${HARNESS_WITHOUT})
-        list(FILTER sources EXCLUDE REGEX "^${TERN_ROOT}/${pattern}$")
+# tern_lab(NAME USES libs... [WITHOUT patterns...]): the library tern_NAME of the sources in lab/NAME.
+function(tern_lab name)
+    cmake_parse_arguments(LAB "" "" "USES;WITHOUT" ${ARGN})
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${TERN_ROOT}/lab/${name}/*.cpp)
+    foreach(pattern ".*_test\\.cpp" ${LAB_WITHOUT})
+        list(FILTER sources EXCLUDE REGEX "^${TERN_ROOT}/lab/${name}/${pattern}$")
     endforeach()
-    add_library(tern_${dir} STATIC ${sources})
-    tern_units(tern_${dir})
-    target_include_directories(tern_${dir} PUBLIC ${TERN_ROOT})
-    target_link_libraries(tern_${dir} PUBLIC ${HARNESS_USES})
+    tern_library(${name} SOURCES ${sources} USES ${LAB_USES})
 endfunction()
 
-# tern_test_suite(NAME DIR dir USES libs... [ALONE]): one test program of the *.cpp under dir; where
-# dir is a harness as well, of its *_test.cpp. ALONE: it does not run the tern binary.
+# tern_test_suite(NAME DIR dir USES libs... [ALONE]): one test program of the *.cpp under dir; in
+# lab/, only of its *_test.cpp. ALONE: it does not run the tern binary.
 function(tern_test_suite name)
     cmake_parse_arguments(SUITE "ALONE" "DIR" "USES" ${ARGN})
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${TERN_ROOT}/${SUITE_DIR}/*.cpp)
-    if(TARGET tern_${SUITE_DIR})
+    if(SUITE_DIR MATCHES "^lab/")
         list(FILTER sources INCLUDE REGEX "_test\\.cpp$")
     endif()
     if(sources)

@@ -4,13 +4,15 @@
 set(TERN_TIDY_UNITS  # a pattern and the unit of what it matches first
     "^apps/static_libraries" static  # has the insides of {fmt}
     "^tern/tools/.*_test\\.cpp$" tools_tests
+    "^lab/bench/programs/" sim
+    "^tern/testing/sim/" sim
     "^tern/.*(_test\\.cpp$|/testing/)" rooms_tests
-    "^(sim|tests)/.*_test\\.cpp$" suites
-    "^tern/tools/.*/" tools_parts
-    "^(tern/tools/|apps/demo)" tools  # The demo replaces a function of the gateway.
+    "^(lab|tests)/.*_test\\.cpp$" suites
+    "^(tern/tools/.*|lab/bench)/" tools_parts
+    "^(tern/tools/|apps/(demo|no_lab))" tools  # The demo replaces a function of the gateway.
     "^tern/cluster/" cluster
-    "^sim/model/" model
-    "^(sim|tests|examples)/" sim
+    "^lab/model/" model
+    "^(lab|tests|examples)/" sim
     "." rooms)
 function(tern_tidy_unit file result)
     set(rules ${TERN_TIDY_UNITS})

@@ -8,6 +8,7 @@ Prints one line per finding and exits 1 if there is any.
   hides   a constant of a .cpp named as one that a header declares: files behind it in one unit
           (cmake/rooms.cmake) would see the wrong one
   cites   a section of docs/protocol that is not there
+  writer  a class that may change the consensus core, but is not listed here
   join    fmt::join without <fmt/ranges.h>, where {fmt} 11 has it
 """
 
@@ -48,7 +49,7 @@ NOTE = re.compile(r"\b(TODO|FIXME|XXX)\b(?!.*#\d+)")
 
 # Sections of docs/protocol: its README.md has what each prefix is.
 SECTION = re.compile(r"\b((?:VER|TRN|DRV|DSR|SEC|CLI|ARF|ARC|CLF|CON|CST|SBY|TLG|OBS|QRY|HTP|HND|ERA|BKT)-\d+(?:\.\d+)?)")
-CITING = ("tern", "sim", "tests", "examples", "docs")
+CITING = ("tern", "lab", "tests", "examples", "docs")
 TEXTS = (".cpp", ".hpp", ".java", ".md")
 
 
@@ -112,9 +113,7 @@ def findings(path: pathlib.Path):
         include = INCLUDE.match(line)
         if include:
             target = include.group(1).split("/")
-            if room == "testing" and target[0] == "sim":
-                pass  # the test kit is built on the simulator
-            elif target[0] != "tern":
+            if target[0] != "tern":
                 yield f'{where}: arrow: include as "tern/<room>/<file>.hpp", not {include.group(1)}'
             elif target[1] != room and target[1] not in LEFT_OF[room] and not is_test:
                 yield f"{where}: arrow: {room} may not include {target[1]}"
@@ -126,11 +125,28 @@ def findings(path: pathlib.Path):
 
 
 def faults_without_test(root: pathlib.Path) -> list[str]:
-    tests = "".join(path.read_text() for top in ("sim", "tern") for path in (root / top).rglob("*_test.cpp"))
+    tests = "".join(path.read_text() for top in ("lab", "tern") for path in (root / top).rglob("*_test.cpp"))
     planted = set(re.findall(r"Fault::(\w+)", tests))
     planted.update(re.findall(r"(?m)^\w+", (root / "tests/planted_faults.txt").read_text()))
     declared = re.findall(r'X\((\w+), "', (root / "tern/base/planted_fault.hpp").read_text())
     return [f"planted_fault.hpp: no test plants {name}" for name in declared if name not in planted]
+
+
+# The parts of the consensus module that may change ReplicaState or ModuleCore. Give any other part a const
+# reference, and the components that it changes.
+CORE_WRITERS = {
+    *("close_steps", "member_startup", "module_connection", "recovery", "snapshot_installation", "termination_duty"),
+    *("election", "follower", "ingress", "leader", "leadership_transfer"),
+    *("log_consumer", "log_reader", "log_replay", "service_messages", "snapshotting"),
+    *("configuration_exchange", "member_messages", "member_standing", "membership_changes", "status_exchange"),
+}
+
+
+def unlisted_writers(files: list[pathlib.Path]) -> Iterator[str]:
+    for path in files:
+        if path.stem not in CORE_WRITERS and not path.stem.endswith("_test"):
+            if re.search(r"(?<!const )\b(ModuleCore|ReplicaState) ?[&*]", path.read_text()):
+                yield f"{path.relative_to(ROOT)}: writer: take a const reference to the consensus core"
 
 
 def main() -> int:
@@ -139,6 +155,7 @@ def main() -> int:
     found += hidden_constants(files)
     found += broken_citations(ROOT)
     found += joins_without_header(ROOT)
+    found += unlisted_writers(files)
     found += faults_without_test(ROOT)
     print("\n".join(found) if found else "lint: clean")
     return 1 if found else 0

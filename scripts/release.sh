@@ -67,6 +67,8 @@ build_crate
 build_clients
 
 scripts/check_licences.py "$out"/*.deb "$out"/*.whl "$out/tern-$version-linux-x86_64"
+# It shows which slow checks had passed, and on which sources.
+[ ! -e build/release-record.json ] || cp build/release-record.json "$out"
 (cd "$out" && sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .)
 mv "$out" build/dist
 rm -r "$work"

@@ -37,7 +37,7 @@ FIRST_SEED = os.environ.pop("TERN_FIRST_SEED", None) or str(secrets.randbelow(2*
 SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "100")
 NEWER_AERON = "1.49.3"
 OTHER_SQLITE = ["3.50.4", "3.53.4"]
-RECORD = ROOT / "release-record.json"
+RECORD = ROOT / "build/release-record.json"
 
 # With the address sanitizer the simulator's many stacks take twice the time when those that were
 # left are watched, too.
@@ -270,6 +270,7 @@ def bench(tier: Tier) -> None:
     tier.step("import", "./dev", "bench", "import", "--rows=1000")
     tier.step("store size", "./dev", "bench", "store-size", "--megabytes=1", "--seconds=1")
     tier.step("expiry", "./dev", "bench", "expiry", "--percent=1", "--seconds=1")
+    tier.step("bucket", "./dev", "bench", "bucket", "--rounds=1", "--seconds=1", "--megabytes=50")
     tier.step("hosts", "./dev", "bench", "links", "--check")
     tier.step("links", "./dev", "bench", "links", "--rounds=1")
 
@@ -283,6 +284,14 @@ def soaks(tier: Tier) -> None:
     tier.step("relay", "env", "TERN_RELAY_KILLS=50", *relay)
     repair = ["tests/http/http_test.py", "build/debug/bin", "RepairTest"]
     tier.step("repair of a 1 GiB log", "env", "TERN_REPAIR_MIB=1024", *repair)
+
+
+def bucket(tier: Tier) -> None:
+    """Members that upload to a real S3 server are killed at times that a fresh seed chooses."""
+    subprocess.run(["./dev", "s3"], cwd=ROOT, check=True)
+    tier.build("debug", "tern", "typed_member")
+    fresh = [f"TERN_SOAK_SEED={FIRST_SEED}", "TERN_SOAK_ROUNDS=20"]
+    tier.step("kills", "env", *fresh, "tests/http/bucket_test.py", "build/debug/bin")
 
 
 def newer(tier: Tier) -> None:
@@ -299,9 +308,9 @@ def newer(tier: Tier) -> None:
 
 # What each part tests, as git pathspecs. A change to any other file leaves its result valid.
 PRODUCT = ["tern", "apps", "cmake", "CMake*", "scripts/release_check.py", "scripts/tiers.py"]
-SIMULATED = [*PRODUCT, "sim", "examples"]
+SIMULATED = [*PRODUCT, "lab/sim", "lab/*.cpp", "examples"]
 PROCESSES = [*SIMULATED, "tests/support", "tests/interop", "tests/faults", "tests/integration"]
-HTTP = [*PRODUCT, "examples", "clients", "tests/support", "tests/http", "tests/metrics"]
+HTTP = [*PRODUCT, "lab/bench", "examples", "clients", "tests/support", "tests/http", "tests/metrics"]
 INSTALLED = [*SIMULATED, "dev", "packaging", "tests/install", "LICENSE", "README.md", "docs/api.md"]
 RELEASED = [*INSTALLED, "bindings", "clients", "scripts/release.sh", "scripts/check_licences.py"]
 PARTS = {
@@ -310,7 +319,7 @@ PARTS = {
     scripts: PROCESSES,
     files: PROCESSES,
     repetitions: [*PROCESSES, "tests/cost"],
-    models: ["sim/model", "tern/cluster/consensus/rules", "tern/base"],
+    models: ["lab/model", "tern/cluster/consensus/rules", "tern/base"],
     analyzer: ["*.cpp", "*.hpp", ".clang-tidy", "cmake/tidy.cmake"],
     proxies: HTTP,
     sanitizers: [*PROCESSES, "tests/fuzz", "tests/golden"],
@@ -321,13 +330,14 @@ PARTS = {
     artifacts: RELEASED,
     power: [*PROCESSES, "tests/http"],
     sqlite: HTTP,
+    bucket: HTTP,
     rollback: [*PROCESSES, "scripts/rollback.sh", "scripts/build_earlier.sh"],
     git: [*PRODUCT, "bindings"],
     bare: [*RELEASED, "scripts", "tests", "docs/first-cluster.md"],
     nat: [*HTTP, "tests/application"],
     linearizable: [*HTTP, "tests/application"],
     generated: HTTP,
-    bench: [*PRODUCT, "clients", "scripts/bench_*", "tests/bench"],
+    bench: [*PRODUCT, "clients", "lab/bench"],
     seeds: SIMULATED,
     soaks: [*PROCESSES, "tests/http"],
 }

@@ -151,8 +151,8 @@ def sim(tier: Tier) -> None:
     models = ["consensus_model", "consensus_model_of_five", "membership_model"]
     tier.build("debug", "sim_tests", "example_ledger_test", *models)
     tier.build_ahead()
-    transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
-    of_five = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/five/*.txt"))
+    transcripts = sorted(str(path) for path in ROOT.glob("lab/model/transcripts/*.txt"))
+    of_five = sorted(str(path) for path in ROOT.glob("lab/model/transcripts/five/*.txt"))
     with (
         tier.step_beside(
             "transcripts of five", "build/debug/bin/consensus_model_of_five", "transcript", *of_five

@@ -83,7 +83,7 @@ fn link_shared(directory: &Path, out: &Path) -> Result<()> {
 
 /// Links statically, because a dependency cannot tell a program where to find a shared library.
 fn build_static(build: &Path) -> Result<()> {
-    for source in ["native", "../../CMakeLists.txt", "../../cmake", "../../tern", "../../sim"] {
+    for source in ["native", "../../CMakeLists.txt", "../../cmake", "../../tern"] {
         if !Path::new(source).exists() {
             return Err("This copy of the crate is outside Tern's repository, so it cannot build \
                 the library. Install libtern-dev or set TERN_LIB_DIR."

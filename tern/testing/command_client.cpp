@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "sim/actors/driver_actor.hpp"
-#include "sim/scenarios/member_options.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/testing/descriptions.hpp"
+#include "tern/testing/sim/driver_actor.hpp"
+#include "tern/testing/sim/member_options.hpp"
 
 namespace tern::testkit {
 

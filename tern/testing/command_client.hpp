@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "sim/harness/actor.hpp"
 #include "tern/cluster/client/async_cluster_client.hpp"
 #include "tern/testing/observed_log.hpp"
+#include "tern/testing/sim/actor.hpp"
 
 namespace tern::testkit {
 

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "sim/harness/run.hpp"
 #include "tern/testing/leader_runs.hpp"
 #include "tern/testing/observed_log.hpp"
+#include "tern/testing/sim/run.hpp"
 
 namespace tern::testkit {
 

@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <deque>
 
-#include "sim/actors/driver_actor.hpp"
-#include "sim/actors/node_actor.hpp"
-#include "sim/harness/nemesis.hpp"
-#include "sim/harness/node_operator.hpp"
-#include "sim/scenarios/member_options.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/testing/command_client.hpp"
 #include "tern/testing/descriptions.hpp"
 #include "tern/testing/member_service.hpp"
+#include "tern/testing/sim/driver_actor.hpp"
+#include "tern/testing/sim/member_options.hpp"
+#include "tern/testing/sim/nemesis.hpp"
+#include "tern/testing/sim/node_actor.hpp"
+#include "tern/testing/sim/node_operator.hpp"
 
 namespace tern::testkit {
 

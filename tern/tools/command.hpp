@@ -20,7 +20,6 @@ void add_publish_command(Command& tern);
 void add_subscribe_command(Command& tern);
 void add_record_command(Command& tern);
 void add_replay_command(Command& tern);
-void add_bench_command(Command& tern);
 void add_cluster_tool_command(Command& tern);
 /// `archive-tool` and `catalog-tool`, which is the same.
 void add_archive_tool_commands(Command& tern);

@@ -50,7 +50,6 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_store_command(tern);
         add_cluster_tool_command(tern);
         add_archive_tool_commands(tern);
-        add_bench_command(tern);
         for (const AddCommand add : more) add(tern);
         add_manual_command(tern, build);
     });

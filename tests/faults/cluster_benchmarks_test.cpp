@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "lab/bench/latency_chart.hpp"
+#include "lab/bench/ratio_estimate.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/tools/bench/latency_chart.hpp"
-#include "tern/tools/bench/ratio_estimate.hpp"
 #include "tests/support/free_endpoint.hpp"
 #include "tests/support/tern_process.hpp"
 

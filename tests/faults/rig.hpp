@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/harness/machine.hpp"
-#include "sim/scenarios/shutdown_cycle.hpp"
+#include "lab/sim/harness/machine.hpp"
+#include "lab/sim/scenarios/shutdown_cycle.hpp"
 #include "tern/base/duration.hpp"
 #include "tests/support/free_endpoint.hpp"
 #include "tests/support/scratch_directory.hpp"

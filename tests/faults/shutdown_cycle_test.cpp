@@ -2,7 +2,7 @@
 // more of them than the machine has cores, shut down and restarted with random delays between every
 // two steps. The cycle and its checks are the simulator's.
 
-#include "sim/scenarios/shutdown_cycle.hpp"
+#include "lab/sim/scenarios/shutdown_cycle.hpp"
 
 #include <gtest/gtest.h>
 

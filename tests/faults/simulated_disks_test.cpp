@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/scenarios/scenario.hpp"
+#include "lab/sim/scenarios/scenario.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/upstream_verify.hpp"

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "sim/harness/node_layout.hpp"
-#include "sim/harness/node_process.hpp"
-#include "sim/harness/stage.hpp"
+#include "lab/sim/harness/node_process.hpp"
+#include "lab/sim/harness/stage.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/process.hpp"
+#include "tern/testing/sim/node_layout.hpp"
 
 namespace tern::sim {
 

@@ -1,7 +1,7 @@
 // The list of `tern bench cluster --hosts`: ssh must not take an accepted host for an option or a
 // command.
 
-#include "tern/tools/bench/remote_host.hpp"
+#include "lab/bench/remote_host.hpp"
 #include "tests/fuzz/target.hpp"
 
 using namespace tern;

@@ -317,6 +317,8 @@ def check_versions(prefix: pathlib.Path, project: pathlib.Path) -> None:
     """Everything has one version, and a project gets no other major version than it asks for."""
     version = run(ROOT / "dev", "version").strip()
     assert run(prefix / "bin/tern", "--version").startswith(f"tern {version},")
+    program = (prefix / "bin/tern").read_bytes()
+    assert b"add_sim_command" not in program and b"echo-member" not in program, "it contains lab/"
     assert run("pkg-config", "--modversion", "libtern", "tern-node").split() == [version, version]
     tern_version = ctypes.CDLL(str(next(prefix.rglob("libtern.so.1")))).tern_version
     tern_version.restype = ctypes.c_char_p

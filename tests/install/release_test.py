@@ -24,7 +24,7 @@ def check_contents(dist: pathlib.Path, _: pathlib.Path) -> None:
     checked = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=dist)
     names = {path.name for path in dist.iterdir()} - {"SHA256SUMS"}
     assert set(checked.splitlines()) == {f"{name}: OK" for name in names}
-    notices = {name for name in names if version not in name}
+    notices = {name for name in names if version not in name} - {"release-record.json"}
     assert notices == {"LICENSE", "THIRD-PARTY-LICENSES.txt"}, notices
     assert run(only(dist, "tern-*-linux-*"), "--version").startswith(f"tern {version},")
 
@@ -59,7 +59,8 @@ def use_crate(dist: pathlib.Path, scratch: pathlib.Path) -> None:
 
 def use_clients(dist: pathlib.Path, go: pathlib.Path, python: str, npm: pathlib.Path) -> None:
     packages = [f"TERN_GO_CLIENT={go}", f"TERN_PYTHON_CLIENT={python}", f"TERN_NPM_CLIENT={npm}"]
-    run("env", *packages, ROOT / "clients/check", "test", only(dist, "tern-*-linux-*"), "Failover")
+    run(ROOT / "dev", "build", "debug", "tern")  # The suite's service is in lab/.
+    run("env", *packages, ROOT / "clients/check", "test", ROOT / "build/debug/bin/tern", "Failover")
 
 
 def use_packaged_clients(dist: pathlib.Path, scratch: pathlib.Path) -> None:

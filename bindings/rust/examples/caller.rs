@@ -1,4 +1,4 @@
-// The Rust caller of scripts/bench_interfaces.py. Usage: caller MEMBERS KIND THREADS SECONDS REQUEST
+// The Rust caller of lab/bench/scripts/bench_interfaces.py. Usage: caller MEMBERS KIND THREADS SECONDS REQUEST
 use std::time::{Duration, Instant};
 
 use tern::{Client, Request};

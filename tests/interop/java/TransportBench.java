@@ -8,7 +8,7 @@ import org.agrona.concurrent.YieldingIdleStrategy;
 
 /**
  * Upstream's client doing what {@code tern bench transport} does with ours
- * (tern/tools/bench/transport.hpp): one thread sends a burst of messages and polls as much, over and
+ * (lab/bench/transport.hpp): one thread sends a burst of messages and polls as much, over and
  * over.
  *
  * DIR CHANNEL STREAM LENGTH BURST WARM_UP_NS MEASURED_NS: prints {@code RESULT <messages> <ns>}.

@@ -2,7 +2,7 @@
 // The values that the consensus rules work with.
 //
 // This directory holds the rules that decide who may vote, lead and commit. They do no I/O and read
-// no clock, so the consensus module and the model checker (sim/model) run the same code. They hold
+// no clock, so the consensus module and the model checker (lab/model) run the same code. They hold
 // no planted faults either: a test weakens a rule where the rule is called.
 
 #include <fmt/format.h>

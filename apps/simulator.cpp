@@ -1,8 +1,0 @@
-// `tern sim`, for builds that nobody uses for anything else.
-
-#include "sim/command/sim_command.hpp"
-#include "tern/tools/program.hpp"
-
-int main(int argc, char** argv) {
-    return tern::tools::run_program(argc, argv, {}, tern::sim::add_sim_command);
-}

@@ -1,0 +1,137 @@
+"""Runs the programs of the benchmarks in this directory."""
+
+import json
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+PEERS = ROOT / "build/peers"
+PORTS_PER_MEMBER = 30
+
+
+def run_bench(name: str, main: Callable[[], int | None]) -> None:
+    """A signal unwinds `main`, so that it stops what it has started."""
+    for stop in [signal.SIGTERM, signal.SIGHUP]:
+        signal.signal(stop, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"bench {name}: {error}")
+
+
+def find_tern(given: Path | None) -> str:
+    if given is None:
+        subprocess.run([ROOT / "dev", "build", "release", "tern"], check=True, stdout=sys.stderr)
+        return str(ROOT / "build/release/bin/tern")
+    if not given.is_file():
+        sys.exit(f"--tern: {given} is not a file")
+    return str(given.resolve())
+
+
+def output_of(*command: str | Path, timeout: float | None = None) -> str:
+    """Unlike subprocess.run, this lets a program clean up after a timeout or an interruption."""
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            output, _ = process.communicate(timeout=timeout)
+        finally:
+            process.terminate()
+            try:
+                process.wait(60)
+            finally:
+                process.kill()
+    if process.returncode != 0:
+        raise subprocess.CalledProcessError(process.returncode, command)
+    return output
+
+
+def seconds_of(*command: str | Path, timeout: float = 1800) -> float:
+    began = time.monotonic()
+    output_of(*command, timeout=timeout)
+    return time.monotonic() - began
+
+
+def peak_mib(process: subprocess.Popen[bytes]) -> float:
+    status = Path(f"/proc/{process.pid}/status").read_text()
+    return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) / 1024
+
+
+def print_figures(figures: dict[str, float], as_json: bool) -> None:
+    if as_json:
+        print(json.dumps(figures))
+    else:
+        print("\n".join(f"{name:<22}{value:>10.2f}" for name, value in figures.items()))
+
+
+@contextmanager
+def port_block() -> Iterator[int]:
+    """As in tests/support/free_endpoint.hpp, holding a block's first port reserves the block."""
+    with socket.socket() as holder:
+        for first in range(10_000, 30_000, 1_000):
+            try:
+                holder.bind(("127.0.0.1", first))
+            except OSError:
+                continue
+            yield first + PORTS_PER_MEMBER
+            return
+    raise OSError("no block of ports is free")
+
+
+class Members:
+    """The ports, directories and processes of three members, which `stack` releases."""
+
+    def __init__(self, stack: ExitStack, parent: Path, ready_timeout_s: float) -> None:
+        self.data, self._memory = (
+            Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tern-bench-", dir=where)))
+            for where in [parent, Path("/dev/shm")]
+        )
+        self.port = stack.enter_context(port_block())
+        self.addresses = ",".join(f"127.0.0.1:{self.port + i * PORTS_PER_MEMBER}" for i in range(3))
+        self.processes: list[subprocess.Popen[bytes]] = []
+        self._stack = stack
+        self._ready_timeout_s = ready_timeout_s
+
+    def start_tern(
+        self, program: Sequence[str | Path], more: Callable[[int], list[str]] = lambda _: []
+    ) -> None:
+        def command(i: int) -> list[str | Path]:
+            own = [f"--data={self.data}/{i}", f"--id={i}", f"-Daeron.dir={self._memory}/{i}"]
+            return [*program, *own, *more(i), f"--members={self.addresses}"]
+
+        self.start(command)
+
+    def start(self, command: Callable[[int], Sequence[str | Path]]) -> None:
+        """Returns when each has printed that it is ready."""
+        self._command = command
+        self.processes += [self.launch(str(i), command(i)) for i in range(3)]
+        for i, member in enumerate(self.processes):
+            self.await_line(str(i), member, ": ready")
+
+    def restart(self, i: int) -> None:
+        self.processes[i] = self.launch(str(i), self._command(i))
+
+    def launch(self, name: str, command: Sequence[str | Path]) -> subprocess.Popen[bytes]:
+        with (self.data / f"{name}.log").open("wb") as log:
+            process = subprocess.Popen(command, stdout=log, stderr=log)
+        self._stack.enter_context(process)
+        self._stack.callback(process.kill)
+        return process
+
+    def await_line(
+        self, name: str, process: subprocess.Popen[bytes], pattern: str
+    ) -> re.Match[str]:
+        deadline = time.monotonic() + self._ready_timeout_s
+        while not (match := re.search(pattern, text := (self.data / f"{name}.log").read_text())):
+            if process.poll() is not None or time.monotonic() > deadline:
+                raise OSError(f"`{process.args!r}` did not print `{pattern}`:\n{text}")
+            time.sleep(0.005)
+        return match
