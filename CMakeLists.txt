@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tern VERSION 1.1.0 LANGUAGES CXX)  # Change it with ./dev version.
+project(tern VERSION 2.0.0 LANGUAGES CXX)  # Change it with ./dev version.
 if(POLICY CMP0167)
     cmake_policy(SET CMP0167 NEW)  # Use Boost's own CMake files.
 endif()
