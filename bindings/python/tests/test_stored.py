@@ -27,6 +27,7 @@ UNSHARE = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"
         ("data7-aba8e0c9", "stored_changes"),
         ("data8-43ec8f1c", "stored_guards"),
         ("data9-8ba5f994", "stored_undone"),
+        ("data10-50111856", "stored_delayed"),
     ],
 )
 def test_a_stored_cluster_keeps_every_value(name, check, tmp_path):

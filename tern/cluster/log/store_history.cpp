@@ -26,8 +26,8 @@ StoreHistory::StoreHistory(const StoredLog& log, std::int32_t service_id, std::i
     if (file_.size() > 0) return;
     throw Error(fmt::format(
         "it has no store of service {}{}. The service must declare a schema. Unless its log "
-        "carries "
-        "the changes, take a snapshot with `tern cluster-tool DIR snapshot`",
+        "carries the changes, take a snapshot with `tern cluster-tool DIR snapshot`. For a backup "
+        "that has no snapshot yet, choose a position of its log with --until",
         service_id, until == INT64_MAX ? "" : fmt::format(" at or before position {}", until)));
 }
 
