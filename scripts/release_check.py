@@ -310,7 +310,15 @@ def newer(tier: Tier) -> None:
 PRODUCT = ["tern", "apps", "cmake", "CMake*", "scripts/release_check.py", "scripts/tiers.py"]
 SIMULATED = [*PRODUCT, "lab/sim", "lab/*.cpp", "examples"]
 PROCESSES = [*SIMULATED, "tests/support", "tests/interop", "tests/faults", "tests/integration"]
-HTTP = [*PRODUCT, "lab/bench", "examples", "clients", "tests/support", "tests/http", "tests/metrics"]
+HTTP = [
+    *PRODUCT,
+    "lab/bench",
+    "examples",
+    "clients",
+    "tests/support",
+    "tests/http",
+    "tests/metrics",
+]
 INSTALLED = [*SIMULATED, "dev", "packaging", "tests/install", "LICENSE", "README.md", "docs/api.md"]
 RELEASED = [*INSTALLED, "bindings", "clients", "scripts/release.sh", "scripts/check_licences.py"]
 PARTS = {

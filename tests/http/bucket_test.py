@@ -191,6 +191,20 @@ class BucketTest(Rig):
         self.assertGreater(len(due), 100)
         self.assertEqual(due - restored, set())
 
+    def test_a_users_program_with_default_settings_is_restored(self) -> None:
+        flags = "--members localhost:9000 --http 8080"
+        member = self.start(f"--data d0 {flags} --bucket {self.url}", "typed_member")
+        member.await_log(": ready")
+        self.succeed("call pay count=3 accounts=1")
+        self.upload_snapshot()
+        self.succeed("call pay count=4 accounts=1")
+        self.await_upload(json.loads(self.succeed("log d0 --last 1 --json"))["position"])
+        member.kill()
+        shutil.rmtree("d0")
+        self.succeed(f"restore {self.url} new0")
+        self.start(f"--data new0 {flags}", "typed_member").await_log(": ready")
+        self.assertEqual(len(self.succeed("events").splitlines()), 7)
+
     def test_it_restores_any_point_and_names_what_is_damaged(self) -> None:
         (member,) = self.members(1, f"--bucket {self.url}")
         self.sql(
