@@ -96,9 +96,7 @@ class SimulatedCluster {
             return make_member_service(options, id, process, run_, log_, runs_);
         };
         // A member may exit in order to recover, and a supervisor then restarts it.
-        node.is_expected = [](std::string_view failure) {
-            return failure.contains("the member must restart");
-        };
+        node.may_need_restart = true;
         members_.emplace_back(run_, host, std::move(node));
         nemesis_.add_host(host, /*may_crash=*/true);
         nemesis_.add_actor(members_.back(), sim::kProcessFaults);

@@ -6,16 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "tern/cluster/client/session_refusal.hpp"
 #include "tern/cluster/template_ids.hpp"
 #include "tern/wire/channel_uri.hpp"
 #include "tern/wire/cluster_messages.hpp"
 
 namespace tern::cluster {
-
-/// A leader sends it to a client whose request it keeps waiting, and the client asks the others.
-inline constexpr std::string_view kNoQuorumText = "no quorum";
-/// The client connects again through sealed_channel() when a member refuses it with this text.
-inline constexpr std::string_view kSealText = "connect with ats=true to present the certificate";
 
 struct CallerNotice {
     static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kCallerNotice};

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
@@ -17,21 +16,17 @@
 #include "tern/cluster/client/ingress_members.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
 #include "tern/cluster/client/query_client.hpp"
+#include "tern/cluster/client/session_refusal.hpp"
 #include "tern/cluster/impairments.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::cluster {
 namespace {
 
-constexpr std::string_view kSessionLimitText = "concurrent session limit";
-
 /// The length of the message that an ERROR event refuses as too long for the log.
 std::optional<std::size_t> refused_length(const wire::cluster::SessionEvent& event) {
-    constexpr std::string_view kBefore = "a message of ";
-    const std::string_view text = event.detail;
-    if (event.code != wire::cluster::EventCode::error || !text.starts_with(kBefore)) return {};
-    std::size_t length = 0;
-    std::from_chars(text.data() + kBefore.size(), text.data() + text.size(), length);
+    if (event.code != wire::cluster::EventCode::error) return {};
+    const std::size_t length = too_long_length(event.detail).value_or(0);
     return length > CallEnvelope::kLength ? std::optional(length) : std::nullopt;
 }
 

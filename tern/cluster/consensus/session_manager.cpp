@@ -163,7 +163,7 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
         session->reject_detail = kUnknownUserText;
     } else if (sessions >= static_cast<std::size_t>(std::max(0, ctx_.max_concurrent_sessions))) {
         session->reject_code = EventCode::error;
-        session->reject_detail = "concurrent session limit";
+        session->reject_detail = kSessionLimitText;
         // Without the session's id, all refusals share one entry and cannot fill the error log.
         errors_.event(
             fmt::format("ERROR {}, clusterMemberId={}", session->reject_detail, ctx_.member_id));
@@ -430,7 +430,7 @@ void SessionManager::refuse_long_message(ClusterSession& session, std::size_t le
     // The error log's text has no length, so that it stays one entry whatever clients send.
     errors_.event("a client's message was refused: " + limit);
     send_event(session, EventCode::error,
-               fmt::format("a message of {} bytes was refused: {}", length, limit));
+               fmt::format("{}{} bytes was refused: {}", kTooLongPrefix, length, limit));
 }
 
 void SessionManager::refuse_message(ClusterSession& session, std::string_view reason,

@@ -66,6 +66,7 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
     context.container->make_service = [this] { return options_.make_service(*process()); };
     context.container->on_undo = [] {};
     context.module.bucket = bucket;
+    context.module.on_restart_needed = [this] { needs_restart_ = true; };
     context.threading = node::NodeThreading::single;
     context.is_owner_driven = true;
     // A real scheduler does not sleep while a socket is readable, which the simulator cannot see.
@@ -98,13 +99,14 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
 void NodeActor::live(platform::Platform platform) {
     findings_.clear();
     if (may_fail_until_ns_ != INT64_MAX) options_.may_fail = false;
-    has_stood_still_ = false;
+    has_stood_still_ = needs_restart_ = false;
     term_while_closing_ = -1;
     const auto node =
         launch([&] { return node::ClusteredNode::launch(make_context(platform), platform); });
     if (!node) return;
     serve(*node);
-    if (!node->failure().empty()) fail("the node failed: " + node->failure());
+    if (!node->failure().empty())
+        fail("the node failed: " + node->failure(), node->is_failure_curable());
 }
 
 void NodeActor::serve(node::ClusteredNode& node) {
@@ -175,14 +177,17 @@ void NodeActor::find(std::string what) {
     findings_.push_back(std::move(what));
 }
 
-void NodeActor::fail(const std::string& what) {
+void NodeActor::fail(const std::string& what, bool is_curable) {
     find(what);
     const bool is_expected = (options_.may_fail && the_run().now_ns() < may_fail_until_ns_) ||
+                             (options_.may_need_restart && (is_curable || needs_restart_)) ||
                              (has_stood_still_ && what.contains("unexpected Aeron close")) ||
                              (options_.is_expected && options_.is_expected(what));
     if (!is_expected && is_alive()) the_run().violation(what);
 }
 
-void NodeActor::on_error(const std::exception& error) { fail(error.what()); }
+void NodeActor::on_error(const std::exception& error) {
+    fail(error.what(), tern::is_curable(error));
+}
 
 }  // namespace tern::sim

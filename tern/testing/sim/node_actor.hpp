@@ -26,6 +26,8 @@ struct NodeActorOptions {
     bool may_fail = false;
     /// Ends of this kind are as they should be, whatever may_fail says. Empty: none is.
     std::function<bool(std::string_view failure)> is_expected{};
+    /// It may exit for a reason that a restart cures.
+    bool may_need_restart = false;
     /// Settings that are not given have the defaults of `--data`.
     bool has_data_defaults = false;
     /// Its parts share one turn, by the scheduler's rules, and a lost wake-up is a violation.
@@ -97,7 +99,7 @@ class NodeActor final : public Actor {
     void stall(const Agent* turn, std::int64_t duration_ns);
     [[nodiscard]] const Agent** slot_of(std::string_view role_name);
     void find(std::string what);
-    void fail(const std::string& what);
+    void fail(const std::string& what, bool is_curable = false);
 
     NodeActorOptions options_;
     std::int64_t may_fail_until_ns_ = INT64_MAX;
@@ -109,6 +111,7 @@ class NodeActor final : public Actor {
     std::int64_t log_recording_id_ = -1;
     std::int64_t term_while_closing_ = -1;
     std::int64_t commit_position_ = 0;
+    bool needs_restart_ = false;
     bool has_stood_still_ = false;  // in this life, for so long that it may end
     std::vector<std::string> findings_;
 };
