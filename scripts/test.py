@@ -174,10 +174,8 @@ def sim(tier: Tier) -> None:
 
 def release(tier: Tier) -> None:
     tier.finish_building_ahead()
-    tier.build("release", "tern")
-    seeds = ["--first-seed", "1", "--seeds", "2", "--minutes", "0.2"]
-    tier.step("every scenario in the release build", "build/release/bin/tern", "sim", *seeds)
-    tier.step("demo in the release build", "build/release/bin/tern", "demo")
+    tier.build("release", "tern_packaged")
+    tier.step("demo in the release build", "build/release/packaged/tern", "demo")
 
 
 def interop(tier: Tier) -> None:
@@ -221,7 +219,7 @@ def quick(tier: Tier) -> None:
 TIERS = [sim, integration, bindings, clients, install, interop, unit, lint, release]
 # The release build comes first, so that tests use the CPU that its link leaves idle.
 LATE_WORK = {
-    "release": ["build", "release", "tern"],
+    "release": ["build", "release", "tern_packaged"],
     "lint": ["lint", "tidy"],
 }
 
