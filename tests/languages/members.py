@@ -4,33 +4,31 @@ import contextlib
 import pathlib
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from processes import PATIENCE_SECONDS, Program, wait_for
+from processes import (
+    PATIENCE_SECONDS,
+    PORTS_PER_MEMBER,
+    Program,
+    member_addresses,
+    port_block,
+    wait_for,
+)
 
 __all__ = ["PATIENCE_SECONDS", "Cluster", "Member", "running_cluster", "wait_for"]
 
 TERN = pathlib.Path(sys.executable).with_name("tern")  # the wheel installs it there
-PORTS_PER_MEMBER = 30
 IMPATIENT = ["-Daeron.client.liveness.timeout=2s", "-Daeron.driver.timeout=2000"]
 
 
 @contextlib.contextmanager
 def reserved_endpoints(count: int) -> Iterator[str]:
-    """Reserves a block of ports as tests/support/free_endpoint.hpp does, by holding its first."""
-    with socket.socket() as holder:
-        for first in range(10_000, 30_000, 1_000):
-            with contextlib.suppress(OSError):
-                holder.bind(("127.0.0.1", first))
-                break
-        else:
-            raise AssertionError("other tests hold every block of ports")
-        yield ",".join(f"127.0.0.1:{first + 1 + n * PORTS_PER_MEMBER}" for n in range(count))
+    with port_block() as first_port:
+        yield member_addresses(first_port, count)
 
 
 class Member(Program):

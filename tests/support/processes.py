@@ -1,19 +1,22 @@
-"""What all Python tests with real processes share: waiting, processes, and namespaces."""
+"""What all Python tests and benchmarks share: waiting, ports, processes, and namespaces."""
 
+import contextlib
 import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeVar
 
 T = TypeVar("T")
 
 PATIENCE_SECONDS = 90  # A busy machine may need much of it.
 SKIPPED = 77  # exit code
+PORTS_PER_MEMBER = 30
 
 
 def wait_for(what: str, condition: Callable[[], T | None], seconds: float = PATIENCE_SECONDS) -> T:
@@ -24,6 +27,23 @@ def wait_for(what: str, condition: Callable[[], T | None], seconds: float = PATI
             raise AssertionError(f"timed out waiting for {what}")
         time.sleep(0.02)
     return result
+
+
+@contextlib.contextmanager
+def port_block() -> Iterator[int]:
+    """Reserves a block of ports as free_endpoint.hpp does, by holding the one before them."""
+    with socket.socket() as holder:
+        for held in range(10_000, 30_000, 1_000):
+            with contextlib.suppress(OSError):
+                holder.bind(("127.0.0.1", held))
+                break
+        else:
+            raise OSError("other processes hold every block of ports")
+        yield held + 1
+
+
+def member_addresses(first_port: int, count: int) -> str:
+    return ",".join(f"127.0.0.1:{first_port + n * PORTS_PER_MEMBER}" for n in range(count))
 
 
 class Program:

@@ -66,7 +66,7 @@ def measure_restore(tern: str, megabytes: int) -> dict[str, float]:
         address = members.addresses.split(",")[0]
         node = [tern, "node", "--service=sql", f"--data={members.data}/0", f"--members={address}"]
         member = members.launch("0", node)
-        members.await_line("0", member, ": ready")
+        members.await_line("0", ": ready")
         print("filling a store", file=sys.stderr)
         for statement in ["CREATE TABLE t(a)", *[ADD_50_MB] * (megabytes // 50)]:
             output_of(tern, "sql", statement, f"--endpoints={address}", f"--timeout={PATIENCE_S}")
@@ -74,7 +74,7 @@ def measure_restore(tern: str, megabytes: int) -> dict[str, float]:
         member.wait()
         print("uploading it", file=sys.stderr)
         member = members.launch("0", [*node, f"--bucket={url}"])
-        members.await_line("0", member, ": ready")
+        members.await_line("0", ": ready")
         listing = [tern, "bucket", "list", url, "--json"]
         while b'"bytes"' not in subprocess.run(listing, capture_output=True, check=False).stdout:
             if member.poll() is not None:

@@ -3,18 +3,21 @@
 import json
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[3] / "tests/support"))
+from processes import PORTS_PER_MEMBER, Program, member_addresses, port_block
+
+__all__ = ["PORTS_PER_MEMBER", "port_block"]
 
 ROOT = Path(__file__).resolve().parents[3]
 PEERS = ROOT / "build/peers"
-PORTS_PER_MEMBER = 30
 
 
 def run_bench(name: str, main: Callable[[], int | None]) -> None:
@@ -25,7 +28,7 @@ def run_bench(name: str, main: Callable[[], int | None]) -> None:
         sys.exit(main())
     except KeyboardInterrupt:
         sys.exit(130)
-    except (OSError, subprocess.SubprocessError) as error:
+    except (AssertionError, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"bench {name}: {error}")
 
 
@@ -72,20 +75,6 @@ def print_figures(figures: dict[str, float], as_json: bool) -> None:
         print("\n".join(f"{name:<22}{value:>10.2f}" for name, value in figures.items()))
 
 
-@contextmanager
-def port_block() -> Iterator[int]:
-    """As in tests/support/free_endpoint.hpp, holding a block's first port reserves the block."""
-    with socket.socket() as holder:
-        for first in range(10_000, 30_000, 1_000):
-            try:
-                holder.bind(("127.0.0.1", first))
-            except OSError:
-                continue
-            yield first + PORTS_PER_MEMBER
-            return
-    raise OSError("no block of ports is free")
-
-
 class Members:
     """The ports, directories and processes of three members, which `stack` releases."""
 
@@ -95,8 +84,9 @@ class Members:
             for where in [parent, Path("/dev/shm")]
         )
         self.port = stack.enter_context(port_block())
-        self.addresses = ",".join(f"127.0.0.1:{self.port + i * PORTS_PER_MEMBER}" for i in range(3))
+        self.addresses = member_addresses(self.port, 3)
         self.processes: list[subprocess.Popen[bytes]] = []
+        self._programs: dict[str, Program] = {}
         self._stack = stack
         self._ready_timeout_s = ready_timeout_s
 
@@ -113,25 +103,17 @@ class Members:
         """Returns when each has printed that it is ready."""
         self._command = command
         self.processes += [self.launch(str(i), command(i)) for i in range(3)]
-        for i, member in enumerate(self.processes):
-            self.await_line(str(i), member, ": ready")
+        for i in range(3):
+            self.await_line(str(i), ": ready")
 
     def restart(self, i: int) -> None:
         self.processes[i] = self.launch(str(i), self._command(i))
 
     def launch(self, name: str, command: Sequence[str | Path]) -> subprocess.Popen[bytes]:
-        with (self.data / f"{name}.log").open("wb") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log)
-        self._stack.enter_context(process)
-        self._stack.callback(process.kill)
-        return process
+        program = self._programs[name] = Program(self.data / f"{name}.log", command)
+        program.patience = self._ready_timeout_s
+        self._stack.callback(program.kill)
+        return program.process
 
-    def await_line(
-        self, name: str, process: subprocess.Popen[bytes], pattern: str
-    ) -> re.Match[str]:
-        deadline = time.monotonic() + self._ready_timeout_s
-        while not (match := re.search(pattern, text := (self.data / f"{name}.log").read_text())):
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise OSError(f"`{process.args!r}` did not print `{pattern}`:\n{text}")
-            time.sleep(0.005)
-        return match
+    def await_line(self, name: str, pattern: str) -> re.Match[str]:
+        return self._programs[name].await_log(pattern)

@@ -29,16 +29,16 @@ def measure(options: argparse.Namespace, kind: str) -> dict[str, float]:
         def start() -> subprocess.Popen[bytes]:
             flags = [f"--data={data}", f"--members={address}", *options.settings]
             member = members.launch("member", [program, kind, *flags])
-            members.await_line("member", member, ": ready")
+            members.await_line("member", ": ready")
             return member
 
         def longest_wait(changes: Mapping[str, str]) -> float:
             caller = members.launch("caller", [program, "call", address, str(options.seconds)])
-            members.await_line("caller", caller, "calling")
+            members.await_line("caller", "calling")
             for name, value in changes.items():
                 output_of(tern, "cluster-tool", data, "set-limit", name, value)
             caller.wait()
-            return float(members.await_line("caller", caller, r"longest (\S+)")[1])
+            return float(members.await_line("caller", r"longest (\S+)")[1])
 
         member = start()
         print(f"filling the tables ({kind})", file=sys.stderr)

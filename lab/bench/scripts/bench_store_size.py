@@ -166,8 +166,8 @@ class Bank:
         leader = members.addresses.split(",")[0]
         command = [str(TERN), "backup", f"--data={members.data}/backup", f"--endpoints={leader}"]
         backup = members.launch("backup", command)
-        fetched = members.await_line("backup", backup, FETCHED.replace(".*", f".*{position}"))
-        members.await_line("backup", backup, "up to date")
+        fetched = members.await_line("backup", FETCHED.replace(".*", f".*{position}"))
+        members.await_line("backup", "up to date")
         backup.terminate()
         backup.wait(TIMEOUT_S)
         return int(fetched[1])
@@ -183,7 +183,7 @@ class Bank:
             time.sleep(0.1)
 
     def _await_line(self, i: int, pattern: str) -> re.Match[str]:
-        return self._members.await_line(str(i), self._members.processes[i], pattern)
+        return self._members.await_line(str(i), pattern)
 
     def _kill(self, i: int) -> None:
         self._members.processes[i].kill()
