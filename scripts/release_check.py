@@ -181,6 +181,7 @@ def prove(tier: Tier) -> None:
 
 def seeds(tier: Tier) -> None:
     tier.build("release", "tern")
+    tier.step("demo", "build/release/bin/tern", "demo")
     simulator = [str(ROOT / "build/release/bin/tern"), "sim"]
     chosen = ["--first-seed", FIRST_SEED, "--seeds", SEEDS_PER_SCENARIO]
     for line in subprocess.check_output([*simulator, "--list"], text=True).splitlines():

@@ -172,10 +172,11 @@ def sim(tier: Tier) -> None:
         tier.run(program("debug", "sim_tests", 4 * JOBS, **selection))
 
 
-def release(tier: Tier) -> None:
+def demo(tier: Tier) -> None:
+    """What `./dev run` builds. It is the only tier that compiles the libraries with GCC."""
     tier.finish_building_ahead()
-    tier.build("release", "tern_packaged")
-    tier.step("demo in the release build", "build/release/packaged/tern", "demo")
+    tier.build("demo", "tern_demo")
+    tier.step("demo", "build/demo/bin/tern_demo", "demo")
 
 
 def interop(tier: Tier) -> None:
@@ -216,10 +217,9 @@ def quick(tier: Tier) -> None:
         tier.step("arrows", "./dev", "lint", "arrows")
 
 
-TIERS = [sim, integration, bindings, clients, install, interop, unit, lint, release]
-# The release build comes first, so that tests use the CPU that its link leaves idle.
+TIERS = [sim, integration, bindings, clients, install, interop, unit, lint, demo]
 LATE_WORK = {
-    "release": ["build", "release", "tern_packaged"],
+    "demo": ["build", "demo", "tern_demo"],
     "lint": ["lint", "tidy"],
 }
 
