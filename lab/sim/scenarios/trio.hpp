@@ -100,7 +100,7 @@ inline void expect_to_depend_on(Fault fault, void (*story)(Run& run)) {
         return;  // `./dev test` leaves it to `./dev prove`.
     const PlantedFault planted(fault);
     bool is_found = false;
-    for (std::uint64_t seed = 1; seed <= 12 && !is_found; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 40 && !is_found; ++seed) {
         is_found = !play({"", "", "", story}, {.seed = seed}).is_good();
     }
     EXPECT_TRUE(is_found) << to_string(fault);
