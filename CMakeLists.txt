@@ -157,11 +157,9 @@ add_library(tern_main OBJECT apps/tern.cpp)
 target_link_libraries(tern_main PUBLIC tern_tools)
 tern_knows_its_commit(tern_main)
 
-# The program that is installed. A checkout's own `tern` also has the commands of lab/.
+# This program is installed as `tern`. A checkout's own `tern` also has the commands of lab/.
 add_executable(tern_packaged apps/no_lab_commands.cpp)
 target_link_libraries(tern_packaged PRIVATE tern_main)
-set_target_properties(tern_packaged PROPERTIES
-    OUTPUT_NAME tern RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/packaged)
 
 # The same to copy to another machine (x86-64). Static libraries come first and whole, so that the
 # shared ones are not needed; libstdc++, too, or GCC 12 crashes in link-time optimisation.

@@ -4,8 +4,13 @@
 include(CMakePackageConfigHelpers)
 set(TERN_PACKAGE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Tern)
 
-install(TARGETS tern_packaged RUNTIME COMPONENT tern)
+# It gets its name only here, because Ninja would take the target `tern` for any file of that name.
+install(PROGRAMS $<TARGET_FILE:tern_packaged> TYPE BIN RENAME tern COMPONENT tern)
 install(CODE "
+    set(program \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/tern\")
+    if(CMAKE_INSTALL_DO_STRIP)
+        execute_process(COMMAND ${CMAKE_STRIP} \"\${program}\" COMMAND_ERROR_IS_FATAL ANY)
+    endif()
     set(share \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATADIR}\")
     execute_process(COMMAND \"$<TARGET_FILE:tern_packaged>\" manual \"\${share}\" COMMAND_ERROR_IS_FATAL ANY)
     file(GLOB pages \"\${share}/man/man1/tern*.1\")
