@@ -30,4 +30,4 @@ require (
 	ternhttp v0.0.0
 )
 
-replace ternhttp => ../go
+replace ternhttp => ../../../clients/go
