@@ -34,7 +34,6 @@ class EchoMachine final : public cluster::StateMachine {
 
 void add_echo_member(Command& bench) {
     auto flags = std::make_shared<std::array<std::string, 3>>();
-    flags->at(2) = "0";
     Command command =
         bench.add_command("echo-member", "Run the C++ member that other benchmarks measure");
     command.add_option("--data", flags->at(0), "Directory for the member's data").required();
@@ -46,13 +45,8 @@ void add_echo_member(Command& bench) {
         .value_name("NAME=VALUE")
         .one_at_a_time();
     command.run([flags, settings] {
-        std::vector argv{"tern",
-                         "--data",
-                         flags->at(0).c_str(),
-                         "--members",
-                         flags->at(1).c_str(),
-                         "--id",
-                         flags->at(2).c_str()};
+        std::vector argv{"tern", "--data", flags->at(0).c_str(), "--members", flags->at(1).c_str()};
+        if (!flags->at(2).empty()) argv.insert(argv.end(), {"--id", flags->at(2).c_str()});
         for (std::string& setting : *settings) argv.push_back(setting.insert(0, "-D").c_str());
         if (node::run_member<EchoMachine>(static_cast<int>(argv.size()), argv.data()) != 0) {
             throw Error("the echo member failed");
