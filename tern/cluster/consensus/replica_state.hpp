@@ -145,7 +145,7 @@ class ReplicaState {
     /// It applies nothing any more, and waits for its services and its peers.
     void begin_termination();
     void close();
-    /// Ends the node at once: services are told, the reason is logged; throws AgentTermination.
+    /// Asks the services to stop, and throws an AgentTermination with this reason.
     [[noreturn]] void terminate_unexpectedly(const std::string& reason, bool is_curable = false);
 
     // --- role, which changes only during an election
