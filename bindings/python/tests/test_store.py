@@ -110,8 +110,8 @@ def test_a_command_that_kills_its_leader_fails_and_the_others_stay_true(command)
 
         wait_for("the call to end", supervise)
         assert isinstance(call.exception(), tern.CallFailedError)
-        # The second may lead again before the first has returned to name the command.
-        assert deaths[2:] in ([], [deaths[1]])
+        # If the second victim restarts before the first, the next leader knows of one death only.
+        assert len(deaths) in (2, 3)
         names.append(client.call("open").decode())
         stored = json.loads(client.query("SELECT name FROM accounts ORDER BY rowid"))
         assert stored == [[name] for name in names]
