@@ -1,5 +1,5 @@
 #pragma once
-// Every setting that there is, as `tern settings` and docs/reference/settings.md show it.
+// Every setting that there is, as `tern settings` shows it.
 //
 // Nobody keeps this list: names, types and defaults are those that the components ask for when they
 // are given no settings at all. What a setting means is in setting_meanings.cpp; a test fails where
@@ -44,8 +44,21 @@ struct SettingGroup {
 /// In the order in which people read them.
 [[nodiscard]] std::span<const SettingGroup> setting_groups();
 
-/// docs/reference/settings.md, whole.
-[[nodiscard]] std::string settings_page(const platform::Platform& platform);
+struct MeantSetting {
+    const KnownSetting* asked;
+    const SettingMeaning* meant;
+
+    [[nodiscard]] std::string_view fallback() const {
+        return meant->fallback.empty() ? std::string_view(asked->fallback) : meant->fallback;
+    }
+};
+
+/// Returns the settings of the group that a component asks for.
+[[nodiscard]] std::vector<MeantSetting> members_of(const SettingGroup& group,
+                                                   const std::vector<KnownSetting>& asked);
+/// Returns its description, followed by its other names.
+[[nodiscard]] std::string meaning_of(const MeantSetting& setting);
+
 /// For people, one after the other: those whose name contains `part_of_name`.
 [[nodiscard]] std::string settings_text(const platform::Platform& platform,
                                         std::string_view part_of_name);

@@ -8,6 +8,7 @@
 
 #include "tern/platform/posix/platform.hpp"
 #include "tern/test_paths.hpp"
+#include "tern/tools/settings/settings_page.hpp"
 
 namespace tern::tools {
 namespace {

@@ -5,6 +5,7 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/settings/setting_list.hpp"
+#include "tern/tools/settings/settings_page.hpp"
 
 namespace tern::tools {
 namespace {
