@@ -122,8 +122,9 @@ def bindings(tier: Tier) -> None:
         tier.step("rust examples", "bindings/rust/check", "build", "build/debug")
     tier.steps(
         {
-            "python": ["bindings/python/check", "test", "build/debug", rust_member],
+            "python": ["bindings/python/check", "test", "build/debug"],
             "rust": ["bindings/rust/check", "test", "build/debug"],
+            "languages": ["bindings/python/check", "languages", "build/debug", rust_member],
         },
         JOBS,
     )
@@ -221,6 +222,7 @@ TIERS = [sim, integration, bindings, clients, install, interop, unit, lint, demo
 LATE_WORK = {
     "demo": ["build", "demo", "tern_demo"],
     "lint": ["lint", "tidy"],
+    "unit": ["build", "debug", *unit_programs()],
 }
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
     python mixed_cluster_test.py CPP_COMMAND PYTHON_COMMAND RUST_COMMAND
 
 Each argument is the command line of a member, split as a shell would. Use an interpreter that has
-tern_cluster installed; `bindings/python/check test BUILD_DIR RUST_COMMAND` sets one up.
+tern_cluster installed; `bindings/python/check languages` sets one up.
 
 Each member in turn leads, is killed, loses its disk and installs a snapshot that another language
 wrote. Every reply must have the next visitor's number, and every snapshot equal digests.

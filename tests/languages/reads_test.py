@@ -2,7 +2,7 @@
 
     python reads_test.py MEMBER_COMMAND MEMBER_COMMAND
 
-`bindings/python/check test` runs this script.
+`bindings/python/check languages` runs this script.
 """
 
 import base64

@@ -2,7 +2,7 @@
 
     python secured_clients_test.py MEMBER_COMMAND CLIENT_COMMAND [MEMBER_COMMAND CLIENT_COMMAND]...
 
-The commands are the visitors examples. `bindings/python/check test` runs this script.
+The commands are the visitors examples. `bindings/python/check languages` runs this script.
 """
 
 import os
