@@ -428,6 +428,7 @@
     X(erasure_keeps_replies, "cluster", "stored replies outlast an erasure")                       \
     X(bucket_history_unchecked, "cluster", "a bucket takes the log of another cluster")            \
     X(own_clock_expires_data, "cluster", "a clock that is ahead deletes data early")               \
+    X(quiet_log_never_deleted, "cluster", "a quiet cluster keeps the log before its snapshots")    \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {

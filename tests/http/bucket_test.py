@@ -378,6 +378,28 @@ class BucketTest(Rig):
         self.assertEqual(self.exported("SELECT a FROM t"), ["kept"])
 
 
+class QuietClusterTest(Rig):
+    def test_retention_deletes_the_log_before_the_snapshots_that_it_keeps(self) -> None:
+        members = self.members(3)
+        self.sql(f"CREATE TABLE t(a); INSERT INTO t VALUES ('kept'), ('{SECRET.decode()}')")
+        self.sql("DELETE FROM t WHERE a != 'kept'")
+
+        def has_secret() -> bool:
+            return any("/archive/" in path for path in files_with(SECRET))
+
+        self.assertTrue(has_secret())
+        for _ in range(3):
+            self.succeed("cluster-tool d0 snapshot")
+        until(lambda: self.sql("SELECT 1") > 16 << 20)
+        for _ in range(3):
+            self.succeed("cluster-tool d0 snapshot")
+        until(lambda: not has_secret())
+        for member in members:
+            member.kill()
+        self.members(3)
+        self.assertIn(b'[["kept"]]', self.api.open("POST /v1/call", b"SELECT a FROM t").read())
+
+
 class EventsTest(Rig):
     def oldest_event(self) -> int:
         return int(self.api.send("GET /v1/consumers").json["oldest"].split("-")[0])

@@ -72,6 +72,22 @@ TEST(Retention, KeepsNoMoreThanItsSettingWhileEveryMemberHasTheSnapshots) {
     });
 }
 
+TEST(Retention, DeletesTheLogOfAQuietCluster) {
+    expect_to_depend_on(Fault::quiet_log_never_deleted, [](sim::Run& run) {
+        auto spec = keeping("2", "0");
+        spec.settings.back().second = "4m";  // The clients cannot fill such a segment.
+        Trio trio(run, spec);
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        for (int i = 0; i < 4; ++i) trio.snapshot(run);
+        run.await("the first segment to be deleted", 2 * kNanosPerSecond, [&] {
+            return std::ranges::none_of(trio.members(), [](auto& member) {
+                return std::ranges::count(segment_files(member), "0-0.rec") > 0;
+            });
+        });
+        trio.end();
+    });
+}
+
 TEST(Retention, LeavesNothingOfADeletionThatWasInterruptedBeforeALongAbsence) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run, keeping("2"));

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/retention/retention_plan.hpp"
 
 namespace tern::cluster {
@@ -104,6 +105,27 @@ bool Eraser::lacks_cut_for_erasure() const {
            });
 }
 
+std::int64_t Eraser::longest_segment() const {
+    std::int64_t length = log_.term_length();
+    for (const DataHolder& holder : exchange_.holders())
+        length = std::max(
+            length, std::min<std::int64_t>(holder.segment_length, archive::kMaxSegmentFileLength));
+    return length;
+}
+
+/// Then later snapshots would replace these, but leave the log before them in its segment. Padding
+/// is left out where it would cause a snapshot after every snapshot, or make the next one due.
+bool Eraser::do_snapshots_share_segment() const {
+    const auto& ctx = replica_.ctx;
+    if (ctx.retained_snapshots < 2 || planted(Fault::quiet_log_never_deleted)) return false;
+    const auto count = static_cast<std::size_t>(ctx.retained_snapshots);
+    const auto positions = snapshot_positions(replica_.files.recording_log(), ctx.service_count);
+    if (positions.size() < count) return false;
+    const std::int64_t length = longest_segment();
+    return log_.position() - positions[count - 1] < length &&
+           (ctx.snapshot_log_length == 0 || ctx.snapshot_log_length >= 2 * length);
+}
+
 void Eraser::begin_due_job() {
     const std::int64_t now_ns = replica_.now_ns();
     if (now_ns < next_check_ns_) return;
@@ -118,9 +140,12 @@ void Eraser::begin_due_job() {
         age_ns != INT64_MAX &&
         (expires_events || replica_.commit_position().value() > points.cut_position) &&
         (points.cut_ms > now_ms || points.cut_ms <= now_ms - cut_interval_ms(age_ns));
-    if ((!is_periodic && (now_ns < next_retry_ns_ || !lacks_cut_for_erasure())) ||
-        !find_obstacle().empty())
+    const bool needs_cut = is_periodic || (now_ns >= next_retry_ns_ && lacks_cut_for_erasure());
+    if ((!needs_cut && !do_snapshots_share_segment()) || !find_obstacle().empty()) return;
+    if (!needs_cut) {
+        job_ = {.step = Step::changes, .needs_snapshot = false};
         return;
+    }
     const std::int64_t expiry_ms = expiry_time_ms(exchange_.agreed_epoch_ms(), event_age_ns);
     job_ = {.events_before_ns = std::max<std::int64_t>(1, expiry_ms) * kNanosPerMilli,
             .step = expires_events ? Step::tables : Step::changes,
@@ -161,10 +186,8 @@ int Eraser::erase_tables(Job& job) {
 
 /// Three terms of padding also overwrite every buffer through which the log passes.
 int Eraser::pad(Job& job) {
-    std::int64_t length = std::int64_t{log_.term_length()} * (job.request_id ? 3 : 1);
-    for (const DataHolder& holder : exchange_.holders())
-        length = std::max(
-            length, std::min<std::int64_t>(holder.segment_length, archive::kMaxSegmentFileLength));
+    const std::int64_t length =
+        std::max(longest_segment(), job.request_id ? 3 * std::int64_t{log_.term_length()} : 0);
     const std::int64_t before = log_.position();
     while (log_.position() < job.point + length &&
            log_.position() - replica_.commit_position().value() < kMaxUncommittedPadding &&
@@ -176,6 +199,10 @@ int Eraser::pad(Job& job) {
 }
 
 int Eraser::take_snapshot(Job& job) {
+    if (!job.needs_snapshot) {
+        job_.reset();
+        return 0;
+    }
     if (replica_.latest_snapshot_position() >= job.appended) {
         exchange_.set_points({job.request_id ? job.point : 0, replica_.latest_snapshot_position(),
                               replica_.platform.clock.epoch_ms()});

@@ -1,7 +1,8 @@
 #pragma once
 // The leader's part in erasure and in retention by age (ERA-2, ERA-3). Members delete only whole
 // segments, and only before a snapshot. The leader therefore *cuts* the log: it pads it into a new
-// segment, and takes a snapshot there. An object lives for one leadership term.
+// segment, and takes a snapshot there. For retention by count, it only pads a quiet log (CON-22.2).
+// An object lives for one leadership term.
 //
 // Thread safety: the module's thread.
 
@@ -43,6 +44,7 @@ class Eraser {
         std::int64_t point = 0;                  ///< Everything before it is to go.
         bool has_asked_consumers_again = false;  ///< after the time that they get
         bool has_asked_for_snapshot = false;
+        bool needs_snapshot = true;
     };
     struct Result {
         std::int64_t point = 0;
@@ -54,6 +56,8 @@ class Eraser {
     [[nodiscard]] std::string_view find_obstacle() const;
     [[nodiscard]] std::int64_t shortest_age_ns() const;
     [[nodiscard]] bool lacks_cut_for_erasure() const;
+    [[nodiscard]] bool do_snapshots_share_segment() const;
+    [[nodiscard]] std::int64_t longest_segment() const;
     int erase_tables(Job& job);
     int pad(Job& job);
     int take_snapshot(Job& job);
