@@ -75,15 +75,22 @@ TEST(Retention, KeepsNoMoreThanItsSettingWhileEveryMemberHasTheSnapshots) {
 TEST(Retention, DeletesTheLogOfAQuietCluster) {
     expect_to_depend_on(Fault::quiet_log_never_deleted, [](sim::Run& run) {
         auto spec = keeping("2", "0");
-        spec.settings.back().second = "4m";  // The clients cannot fill such a segment.
+        spec.settings.back().second = "512k";  // The clients need a minute to fill a segment.
         Trio trio(run, spec);
         for (auto& client : trio.clients()) client->set_max_value_length(10);
-        for (int i = 0; i < 4; ++i) trio.snapshot(run);
-        run.await("the first segment to be deleted", 2 * kNanosPerSecond, [&] {
+        for (int i = 0; i < 2; ++i) trio.snapshot(run);
+        run.await("a second segment", 10 * kNanosPerSecond,
+                  [&] { return trio.checks().history().end_position() > 512 * 1024; });
+        for (int i = 0; i < 2; ++i) trio.snapshot(run);
+        run.await("the first segment to be deleted", kStoryPatienceNs, [&] {
             return std::ranges::none_of(trio.members(), [](auto& member) {
                 return std::ranges::count(segment_files(member), "0-0.rec") > 0;
             });
         });
+        for (auto& member : trio.members()) {
+            if (has_line(member.node->findings(), "fell behind"))
+                return run.violation("the padding has outrun a follower");
+        }
         trio.end();
     });
 }

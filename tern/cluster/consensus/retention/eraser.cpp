@@ -76,6 +76,7 @@ int Eraser::poll() {
             if (!outcomes_.is_covered_up_to(job_->appended)) return 0;
             job_->point = job_->appended = log_.position();
             job_->step = Step::padding;
+            padded_ns_ = replica_.now_ns();
             return 1;
         case Step::padding:
             return pad(*job_);
@@ -184,6 +185,19 @@ int Eraser::erase_tables(Job& job) {
     return position ? 1 : 0;
 }
 
+/// The leader sends at the pace of its fastest follower, and retransmits only half a term. A
+/// follower that is further behind, or has stalled, must catch up from the archive anyway.
+bool Eraser::would_outrun_follower() const {
+    const std::int64_t timeout_ns = replica_.ctx.leader_heartbeat_timeout_ns;
+    if (replica_.now_ns() - padded_ns_ > timeout_ns) return false;
+    return std::ranges::any_of(replica_.members(), [&](const ClusterMember& member) {
+        const std::int64_t lag = log_.position() - member.progress.match().value();
+        return member.id != replica_.ctx.member_id &&
+               member.is_active(replica_.now_ns(), timeout_ns) && lag >= log_.term_length() / 4 &&
+               lag <= log_.term_length() / 2;
+    });
+}
+
 /// Three terms of padding also overwrite every buffer through which the log passes.
 int Eraser::pad(Job& job) {
     const std::int64_t length =
@@ -191,7 +205,8 @@ int Eraser::pad(Job& job) {
     const std::int64_t before = log_.position();
     while (log_.position() < job.point + length &&
            log_.position() - replica_.commit_position().value() < kMaxUncommittedPadding &&
-           log_.append_padding()) {
+           !would_outrun_follower() && log_.append_padding()) {
+        padded_ns_ = replica_.now_ns();
     }
     job.appended = log_.position();
     if (job.appended >= job.point + length) job.step = Step::snapshot;

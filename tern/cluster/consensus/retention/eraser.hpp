@@ -59,6 +59,7 @@ class Eraser {
     [[nodiscard]] bool do_snapshots_share_segment() const;
     [[nodiscard]] std::int64_t longest_segment() const;
     int erase_tables(Job& job);
+    [[nodiscard]] bool would_outrun_follower() const;
     int pad(Job& job);
     int take_snapshot(Job& job);
     void end_job(std::string refusal);
@@ -74,6 +75,7 @@ class Eraser {
     RetryDelay retry_delay_{10 * kNanosPerSecond, 600 * kNanosPerSecond};
     std::int64_t next_retry_ns_ = replica_.now_ns() + 10 * kNanosPerSecond;
     std::int64_t next_check_ns_ = INT64_MIN;
+    std::int64_t padded_ns_ = 0;  // when the padding began or last grew
 };
 
 }  // namespace tern::cluster
