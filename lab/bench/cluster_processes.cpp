@@ -125,7 +125,8 @@ std::vector<std::string> ClusterProcesses::data_command(std::int32_t id) {
                     ingress_endpoints(), fmt::format("-Dtern.node.id={}", id),
                     "-Daeron.dir=" + aeron_directory(id)});
     if (!setup_.hosts.empty())
-        command.insert(command.end(), {"--trusted-network", "-Dtern.cluster.join=false"});
+        command.insert(command.end(),
+                       {"-Dtern.node.trusted.network=true", "-Dtern.cluster.join=false"});
     for (const auto& setting : setup_.settings) command.push_back("-D" + setting);
     return command;
 }

@@ -131,6 +131,8 @@ class Bank:
         """Returns what a returning member and a backup fetch after 1 % of the pages have changed."""
         members = self._members
         self._run_backup(self.snapshot())
+        # The members would otherwise keep their log for it, and no store would be copied.
+        self._tool("forget-backup", self._await_line(0, r"their log for the backup (\S+)")[1])
         self._kill(2)
         self.transact(max(self.length / PAGE_LENGTH / 100 / 1000, 0.001))
         output_of(MEMBER, "pad", members.addresses, "80", timeout=TIMEOUT_S)
