@@ -99,8 +99,8 @@ class BackupCycle {
     std::optional<MemberQuery> query_;
 
     BackupState state_ = BackupState::backup_query;
-    std::optional<BackupAnswer> answer_;  // of the member that is copied from
-    std::optional<SourceCheck> check_;    // of that member, until its log is being copied
+    std::optional<BackupAnswer> answer_;  // the source member's response
+    std::optional<SourceCheck> check_;    // verifies the source until copying begins
     std::optional<SnapshotRetrieval> snapshots_;
     BackupStores stores_{platform_, ctx_.cluster_directory, ctx_.listener.on_store_progress};
     std::optional<LiveLogCopy> live_log_;
@@ -114,9 +114,9 @@ class BackupCycle {
     std::int64_t live_position_ = -1;
     std::int64_t request_id_ = -1;         // to the local archive
     std::int64_t target_request_id_ = -1;  // to the member's: how far its log is
-    std::int64_t target_position_ = -1;    // -1: not known yet, or reached and told
+    std::int64_t target_position_ = -1;    // -1: not known yet, or reached and reported
     bool is_up_to_date_ = false;
-    std::vector<std::int64_t> leftovers_;  // local recordings that nobody knows of
+    std::vector<std::int64_t> leftovers_;  // local recordings that are not listed
     std::int64_t snapshots_retrieved_ = 0;
 
     std::int64_t queried_ms_ = 0;

@@ -114,8 +114,9 @@ std::int64_t Eraser::longest_segment() const {
     return length;
 }
 
-/// Then later snapshots would replace these, but leave the log before them in its segment. Padding
-/// is left out where it would cause a snapshot after every snapshot, or make the next one due.
+/// Returns true if all retained snapshots are within a segment of the log's end, so that retention
+/// cannot delete the log before them. Returns false for settings with which padding would itself
+/// cause snapshots: one retained snapshot, or a snapshot log length of less than two segments.
 bool Eraser::do_snapshots_share_segment() const {
     const auto& ctx = replica_.ctx;
     if (ctx.retained_snapshots < 2 || planted(Fault::quiet_log_never_deleted)) return false;
